@@ -115,6 +115,11 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
 
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
+
+    /// Whether a message of this length has lost its payload in its own commit, for example to the size limit.
+    fn has_dropped_payload(&self, _channel: &str, _: EntryId, _length: usize) -> bool {
+        false
+    }
 }
 
 /// If the server has a history file, the receiver gets a signal when a change is stored there.

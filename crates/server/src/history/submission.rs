@@ -30,7 +30,7 @@ impl History {
         caller: Caller,
         frame: Frame,
     ) -> Option<Result<Outcome, Rejection>> {
-        let (archive, length) = (self.archive(&caller.channel), frame.payload.len());
+        let (channel, length) = (caller.channel.clone(), frame.payload.len());
         let timeout = caller
             .upload
             .as_ref()
@@ -52,7 +52,12 @@ impl History {
                 .recv()
                 .inspect(|_| is_stored = is_stored || wait_for_file())
         });
-        is_stored &= archive.is_none_or(|(_, reader)| reader.stores_payload_of(length)); // Q3.5
+        if is_stored
+            && let Ok(Ok(published)) = &answer
+            && let Some((_, reader)) = self.archive(&channel)
+        {
+            is_stored = !reader.has_dropped_payload(&channel, published.id, length); // Q3.5
+        }
         Some(answer.ok()?.map(|published| Outcome {
             published,
             is_stored,

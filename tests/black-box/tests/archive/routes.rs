@@ -12,6 +12,7 @@ black_box::shared!(
     a_payload_is_served_in_ranges,
     huge_uploads_that_end_together_are_all_kept,
     an_upload_is_accepted_once_even_after_a_restart,
+    a_file_above_the_size_limit_is_not_stored_and_displaces_nothing,
     only_authors_and_moderators_delete,
     a_guest_sees_nothing_before_its_time,
     an_evicted_configuration_returns,
@@ -345,4 +346,15 @@ fn huge_uploads_that_end_together_are_all_kept(binary: &Binary) {
             scope.spawn(move || assert_eq!(server.request(upload).status, 200));
         }
     });
+}
+
+/// Q3.5
+fn a_file_above_the_size_limit_is_not_stored_and_displaces_nothing(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start("--keep 1y --keep-bytes 1MiB --limit 1");
+    let id = post(&server, ALICE, "family", photo("cat", 100_000));
+    let large = request(ALICE, "POST family", &photo("dog", 2 << 20));
+    assert_eq!(server.request(large).status, 202);
+    let older = ask(&server, ALICE, &format!("GET family/messages/{id}"));
+    assert_eq!((older.status, older.body.len()), (200, 100_000));
 }

@@ -270,6 +270,15 @@ impl FileReader for Readers {
     fn stores_payload_of(&self, length: usize) -> bool {
         length <= INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
     }
+
+    fn has_dropped_payload(&self, channel: &str, id: EntryId, length: usize) -> bool {
+        if length > INLINE_MAX
+            && let Ok(Found::Message(message)) = self.find(channel, id)
+        {
+            return message.stub.is_some_and(|stub| stub.is_expired);
+        }
+        !self.stores_payload_of(length)
+    }
 }
 
 /// See [`FileReader::select`].

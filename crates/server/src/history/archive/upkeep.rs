@@ -36,6 +36,8 @@ pub(super) struct Upkeep {
     /// The size of all kept channels and its limit, in bytes.
     size: i64,
     limit: i64,
+    /// The growth since the last run. No new file is larger.
+    added: i64,
     is_shrinking: bool,
     has_warned_of_delay: bool,
     has_warned_of_size: bool,
@@ -55,6 +57,7 @@ struct Kept {
 impl Upkeep {
     pub(super) fn grow(&mut self, bytes: i64) {
         self.size += bytes;
+        self.added += bytes.max(0);
     }
 
     /// The last transaction was rolled back.
@@ -94,11 +97,31 @@ impl Upkeep {
         }
         self.size += tables.store_growth()?;
         self.is_shrinking |= self.size > self.limit;
+        if std::mem::take(&mut self.added) > self.target() && self.is_shrinking {
+            self.expire_oversized_files(tables)?;
+        }
         if self.is_shrinking && self.expiring.is_empty() {
             self.shrink(tables, rows)?;
             tables.store_growth()?;
         }
         Ok(cutoffs)
+    }
+
+    /// The size to which a full archive shrinks.
+    fn target(&self) -> i64 {
+        self.limit - self.limit / SLACK_PART
+    }
+
+    /// A file that can never fit would otherwise displace all older files of its channel first.
+    fn expire_oversized_files(&mut self, tables: &mut Tables<'_>) -> Result<(), Trouble> {
+        let target = self.target();
+        for channel in kept_channels(tables)? {
+            if channel.counts() && channel.bytes > target {
+                while tables.expire_oldest_file(channel.id, target)?.is_some() {}
+            }
+        }
+        self.size += tables.store_growth()?;
+        Ok(())
     }
 
     /// Asks the guard, and lists the channels in which messages may expire.
@@ -188,7 +211,7 @@ impl Upkeep {
         self.size = channels.iter().map(|it| it.bytes).sum();
         note(tables.connection, FULL_AT, tables.now)?;
         note(tables.connection, FULL_BYTES, self.limit as u64)?;
-        let target = self.limit - self.limit / SLACK_PART;
+        let target = self.target();
         let (latest, others): (Vec<_>, Vec<_>) = channels
             .iter()
             .partition(|it| it.accepted == Retention::Latest);
@@ -276,7 +299,7 @@ fn free_some(
     wanted: i64,
     most: usize,
 ) -> Result<(i64, usize), Trouble> {
-    if let Some(bytes) = tables.expire_oldest_file(channel)? {
+    if let Some(bytes) = tables.expire_oldest_file(channel, 0)? {
         return Ok((bytes, FILE_WORK));
     }
     let mut rows = tables.oldest(channel, i64::MAX, most.min(100) as i64)?;

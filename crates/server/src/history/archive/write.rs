@@ -283,10 +283,17 @@ impl<'a> Tables<'a> {
         Ok(rows.len())
     }
 
-    /// Removes the oldest file of a channel, and keeps its row as a stub. Returns the file's size.
-    pub(super) fn expire_oldest_file(&mut self, channel: i64) -> Result<Option<i64>, Trouble> {
+    /// Removes the channel's oldest file above a size, and keeps its row as a stub. Returns the file's size.
+    pub(super) fn expire_oldest_file(
+        &mut self,
+        channel: i64,
+        larger_than: i64,
+    ) -> Result<Option<i64>, Trouble> {
         let Some(row) = self
-            .rows("AND has_file = 1 ORDER BY ts LIMIT 1", [channel])?
+            .rows(
+                "AND has_file = 1 AND size > ? ORDER BY ts LIMIT 1",
+                [channel, larger_than],
+            )?
             .pop()
         else {
             return Ok(None);

@@ -127,6 +127,7 @@ impl Archive {
         work: impl FnOnce(&mut Tables<'_>) -> Result<T, Trouble>,
     ) -> Result<T, Trouble> {
         let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        tables.payload_max = self.upkeep.payload_max();
         let result = work(&mut tables)?;
         self.omissions.lacks_payload |= tables.lacks_payload;
         self.upkeep.grow(tables.finish()?);

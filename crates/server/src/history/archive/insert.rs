@@ -95,7 +95,8 @@ impl Tables<'_> {
         }
         let is_stub = apart.is_some_and(|apart| !apart.has_file);
         if let Some(sent) = record.sent {
-            self.runs.add(channel, sent, !is_stub);
+            let fits = payload.len() as i64 <= self.payload_max;
+            self.runs.add(channel, sent, !is_stub && fits);
         }
         let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
         *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;

@@ -33,6 +33,8 @@ pub(crate) struct Tables<'a> {
     pub(super) runs: Runs,
     /// Whether a payload was left out for lack of space.
     pub(super) lacks_payload: bool,
+    /// The size limit removes a larger payload in the transaction that adds it.
+    pub(super) payload_max: i64,
 }
 
 /// What a removal needs to know of a row.
@@ -63,6 +65,7 @@ impl<'a> Tables<'a> {
             last_origin: None,
             runs: Runs::default(),
             lacks_payload: false,
+            payload_max: i64::MAX,
             growth: BTreeMap::new(),
         }
     }

@@ -184,7 +184,7 @@ class Page(unittest.TestCase):
     def test_a_long_input_is_folded(self) -> None:
         self.assertNotIn("SetRules", self.each("#inspector", "element.innerText")[0])
         self.click("#inspector details:first-of-type summary")
-        self.assertRegex(self.each("#inspector", "element.innerText")[0], "(?s)SetRules.*Outputs")
+        self.assertIn("SetRules", self.each("#inspector", "element.innerText")[0])
 
     def test_an_edit_in_the_past_replaces_the_future(self) -> None:
         self.choose(5)

@@ -28,6 +28,8 @@ pub fn config_of(versions: &[&'static SupportedProtocolVersion], alpn: &[&str]) 
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Anyone(default_provider())))
         .with_no_client_auth();
+    // A resumed session would show the certificate of an earlier connection.
+    config.resumption = rustls::client::Resumption::disabled();
     config.alpn_protocols = alpn.iter().map(|name| name.as_bytes().to_vec()).collect();
     config
 }

@@ -152,7 +152,13 @@ mod tests {
             ("M1.1", &fails, "M1", [Fail, Fail], 0),
             ("X1.17", &fails, "X1.1", [Pass, Fail], 1),
             ("J2.9", &fails, "", [Pass, Pass], 0), // a SHOULD
-            ("E2.1", &fails, "E2.1/nothing-else", [Fail, Fail], 0), // the other case is a SHOULD
+            (
+                "E2.1",
+                &fails,
+                "E2.1/nothing-else\nE2.1/only-with-a-token\nE2.1/shorter-number",
+                [Fail, Fail],
+                0,
+            ), // the other case is a SHOULD
             ("E3.1", &Stop::Skip(String::new()), "", [Pass, Pass], 0),
             (
                 "M4.1",

@@ -274,7 +274,7 @@ impl Client {
     }
 
     /// Keeps the connection while its first message is arriving. Otherwise a client that sends
-    /// regularly would restart the download of a large message for ever.
+    /// regularly would restart the download of a large message forever.
     pub(super) fn postpone_confirmation(&mut self, now: Instant) {
         if let Some(replay) = self.state.replay()
             && replay.last_frame_at.is_none()

@@ -110,7 +110,7 @@ impl Case {
             | Self::Node { .. }
             | Self::Post { .. }
             | Self::Follow { .. } => preparation + time * 5 / 4,
-            Self::Store => time + stored::WRITING,
+            Self::Store => time + 2 * stored::WRITING,
             Self::CatchUp { messages } => Duration::from_micros(messages * 12) + stored::WRITING,
             Self::Hello { .. } => preparation + time,
             Self::Join(sizes) => milliseconds(sizes.joins * 4),
@@ -180,7 +180,11 @@ impl fmt::Display for Case {
             Self::Join(it) => write!(f, "join with a history of {} × {} B", it.messages, it.bytes),
             Self::Connect { .. } => write!(f, "TLS handshake and join"),
             Self::Idle { sessions } => write!(f, "{sessions} idle sessions"),
-            Self::Store => write!(f, "store {} B, with receipts", stored::STORED_BYTES),
+            Self::Store => write!(
+                f,
+                "store {} B, confirmed after the write",
+                stored::STORED_BYTES
+            ),
             Self::CatchUp { messages } => write!(f, "catch up with {messages} messages"),
             Self::Post { connections: 1 } => {
                 write!(f, "store {} B over HTTPS, 1 connection", stored::POST_BYTES)

@@ -18,6 +18,11 @@ pub(crate) use launch::Place;
 pub(crate) const FLOOR: &str = "floor";
 pub(crate) const JETSTREAM: &str = "nats-jetstream";
 pub(crate) const NTFY: &str = "ntfy";
+const NATS_RECEIPTS: &str = "nats-receipts";
+const MOSQUITTO_RECEIPTS: &str = "mosquitto-receipts";
+
+/// The servers of other projects that confirm each message, as `mles-all` does.
+pub(crate) const CONFIRMING: [&str; 4] = [NATS_RECEIPTS, MOSQUITTO_RECEIPTS, JETSTREAM, NTFY];
 
 /// It precedes the search path, because RabbitMQ's program of the same name in /usr/sbin would change the user.
 const RABBITMQ_FOLDER: &str = "/usr/lib/rabbitmq/bin";
@@ -36,10 +41,14 @@ enum Kind {
     Everything,
     /// The public server of the same name.
     PublicMles,
-    Nats,
+    Nats {
+        receipts: bool,
+    },
     JetStream,
     Ntfy,
-    Mosquitto,
+    Mosquitto {
+        receipts: bool,
+    },
     RabbitMq,
     /// It runs already, or several with common channels do. The process id may be unknown.
     Running(Vec<SocketAddr>, Option<u32>),
@@ -148,8 +157,10 @@ impl Server {
             Kind::Entries => Protocol::Entries,
             Kind::Everything => Protocol::Keys,
             Kind::Ntfy => Protocol::Ntfy,
-            Kind::Nats | Kind::JetStream => Protocol::Nats,
-            Kind::Mosquitto | Kind::RabbitMq => Protocol::Mqtt,
+            Kind::Nats { receipts } => Protocol::Nats { receipts },
+            Kind::JetStream => Protocol::Nats { receipts: false },
+            Kind::Mosquitto { receipts } => Protocol::Mqtt { receipts },
+            Kind::RabbitMq => Protocol::Mqtt { receipts: false },
         }
     }
 }
@@ -179,21 +190,29 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
     let public = public.and_then(|program| program.canonicalize().ok());
     let help = "cargo install mles --version 2.9.4 --root DIR, then --public DIR/bin/mles";
     add("public-mles", public, Kind::PublicMles, help.to_owned());
-    for (name, kind) in [
-        ("nats-server", Kind::Nats),
-        ("mosquitto", Kind::Mosquitto),
-        ("rabbitmq-server", Kind::RabbitMq),
+    for (name, program, kind) in [
+        ("nats-server", "nats-server", Kind::Nats { receipts: false }),
+        (NATS_RECEIPTS, "nats-server", Kind::Nats { receipts: true }),
+        (
+            "mosquitto",
+            "mosquitto",
+            Kind::Mosquitto { receipts: false },
+        ),
+        (
+            MOSQUITTO_RECEIPTS,
+            "mosquitto",
+            Kind::Mosquitto { receipts: true },
+        ),
+        ("rabbitmq-server", "rabbitmq-server", Kind::RabbitMq),
+        (JETSTREAM, "nats-server", Kind::JetStream),
     ] {
-        let help = format!("apt install {name}");
-        add(name, in_search_path(name), kind, help);
+        add(
+            name,
+            in_search_path(program),
+            kind,
+            format!("apt install {program}"),
+        );
     }
-    let help = "apt install nats-server".to_owned();
-    add(
-        JETSTREAM,
-        in_search_path("nats-server"),
-        Kind::JetStream,
-        help,
-    );
     let help = "install ntfy 2.21 or later in the search path".to_owned();
     add(NTFY, in_search_path(NTFY), Kind::Ntfy, help);
     Ok((servers, missing))

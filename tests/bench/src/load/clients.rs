@@ -147,6 +147,23 @@ impl Clients {
         self.connections[clients].fill_with(|| None);
     }
 
+    /// Waits until the server has confirmed that it has stored all messages.
+    pub(crate) fn wait_for_storage(&mut self) -> io::Result<()> {
+        let deadline = Instant::now() + PATIENCE;
+        while self
+            .connections
+            .iter()
+            .flatten()
+            .any(Connection::awaits_storage)
+        {
+            if Instant::now() > deadline {
+                return Err(io::Error::other("the server sends no storage reports"));
+            }
+            self.serve(Duration::from_millis(100), &mut |_, _| ())?;
+        }
+        Ok(())
+    }
+
     /// Does nothing but answer the server for this time.
     pub(crate) fn rest(&mut self, time: Duration) -> io::Result<()> {
         let end = Instant::now() + time;

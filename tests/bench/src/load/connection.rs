@@ -39,6 +39,9 @@ struct Session {
     packet: Vec<u8>,
     /// Frames to send.
     outgoing: Vec<u8>,
+    /// The number of its messages, and of those that a storage report has covered.
+    published: u64,
+    stored: u64,
     /// Why the session is over.
     error: Option<String>,
 }
@@ -58,6 +61,8 @@ impl Connection {
             frame: vec![],
             packet: vec![],
             outgoing: vec![],
+            published: 0,
+            stored: 0,
             error: None,
         };
         Self { tls, session }
@@ -65,6 +70,11 @@ impl Connection {
 
     pub(super) fn state(&self) -> State {
         self.session.state
+    }
+
+    /// Whether a message lacks its storage report. The receipts of other protocols follow the write.
+    pub(super) fn awaits_storage(&self) -> bool {
+        self.session.protocol == Protocol::Keys && self.session.stored < self.session.published
     }
 
     /// Joins its channel.
@@ -87,8 +97,11 @@ impl Connection {
         let (member, out) = (&session.member, &mut session.outgoing);
         match member.role.uses_http() {
             true => http::push_post(out, session.protocol, &member.channel, payload),
-            false => session.protocol.push_message(out, member, payload),
+            false => session
+                .protocol
+                .push_message(out, member, session.published, payload),
         }
+        session.published += 1;
     }
 
     /// Sends what is queued, with one write.
@@ -221,6 +234,9 @@ impl Session {
                     self.error = Some(format!("the server closes a session: {code} {reason}"));
                 }
                 websocket::TEXT if self.wants_text(payload) => receiver(self.client, payload),
+                websocket::TEXT if self.member.role == Role::StoringPublisher => {
+                    self.read_report(payload)
+                }
                 websocket::TEXT => {}
                 _ => self.unpack(payload, receiver),
             }
@@ -234,6 +250,14 @@ impl Session {
         let is_receipt = || payload.windows(10).any(|it| it == br#""accepted""#);
         self.member.role == Role::Writer && !payload.starts_with(b"{")
             || self.member.role == Role::StoringPublisher && is_receipt()
+    }
+
+    fn read_report(&mut self, payload: &[u8]) {
+        let notice: serde_json::Value = serde_json::from_slice(payload).unwrap_or_default();
+        self.stored = notice["stored"].as_u64().unwrap_or(self.stored);
+        if notice["unstored"].is_u64() {
+            self.error = Some("the server could not store a message".to_owned());
+        }
     }
 
     /// Processes the payload of a frame.

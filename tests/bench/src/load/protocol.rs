@@ -20,9 +20,14 @@ pub(crate) enum Protocol {
     Keys,
     /// Only its HTTP API.
     Ntfy,
-    Nats,
-    /// MQTT 3.1.1, with QoS 0.
-    Mqtt,
+    /// With `receipts`, the server answers each message with `+OK`.
+    Nats {
+        receipts: bool,
+    },
+    /// MQTT 3.1.1. With `receipts`, clients publish with QoS 1. Deliveries always use QoS 0.
+    Mqtt {
+        receipts: bool,
+    },
 }
 
 /// A client's place on a channel.
@@ -41,7 +46,8 @@ pub(crate) enum Role {
     Publisher,
     /// It sends and passes on text frames.
     Writer,
-    /// It passes on the server's answer to its join, and the receipt for each stored message.
+    /// It passes on the server's answer to its join, and the receipt for each message. In Mles, it also
+    /// asks for storage reports.
     StoringPublisher,
     /// It passes on all stored messages.
     LateSubscriber,
@@ -96,8 +102,8 @@ impl Protocol {
     pub(super) fn subprotocol(self) -> &'static str {
         match self {
             Self::Mles | Self::Entries | Self::Keys | Self::Ntfy => "mles-websocket",
-            Self::Nats => "nats",
-            Self::Mqtt => "mqtt",
+            Self::Nats { .. } => "nats",
+            Self::Mqtt { .. } => "mqtt",
         }
     }
 
@@ -117,17 +123,28 @@ impl Protocol {
                 if member.role == Role::LateSubscriber {
                     header += r#","start":1"#;
                 }
+                if member.role == Role::StoringPublisher {
+                    header += r#","stored":true"#;
+                }
                 header.push('}');
                 push_client_frame(out, TEXT, &[header.as_bytes()]);
                 push_client_frame(out, PING, &[]);
             }
-            Self::Nats => push_client_frame(out, BINARY, &[nats::join(member).as_bytes()]),
-            Self::Mqtt => push_client_frame(out, BINARY, &[&mqtt::join(client, member)]),
+            Self::Nats { receipts } => {
+                push_client_frame(out, BINARY, &[nats::join(member, receipts).as_bytes()])
+            }
+            Self::Mqtt { .. } => push_client_frame(out, BINARY, &[&mqtt::join(client, member)]),
         }
     }
 
-    /// Appends a message.
-    pub(super) fn push_message(self, out: &mut Vec<u8>, member: &Member, payload: &[u8]) {
+    /// Appends the message with this number.
+    pub(super) fn push_message(
+        self,
+        out: &mut Vec<u8>,
+        member: &Member,
+        number: u64,
+        payload: &[u8],
+    ) {
         let channel = &member.channel;
         match self {
             Self::Mles | Self::Entries | Self::Keys | Self::Ntfy => {
@@ -138,12 +155,12 @@ impl Protocol {
                 };
                 push_client_frame(out, opcode, &[payload]);
             }
-            Self::Nats => {
+            Self::Nats { .. } => {
                 let command = nats::publish(member, payload.len());
                 push_client_frame(out, BINARY, &[command.as_bytes(), payload, b"\r\n"]);
             }
-            Self::Mqtt => {
-                let head = mqtt::publish(channel, payload.len());
+            Self::Mqtt { receipts } => {
+                let head = mqtt::publish(channel, receipts.then_some(number), payload.len());
                 push_client_frame(out, BINARY, &[&head, payload]);
             }
         }
@@ -161,8 +178,8 @@ impl Protocol {
                 };
                 Some((stream.len(), input))
             }
-            Self::Nats => nats::parse(stream),
-            Self::Mqtt => mqtt::parse(stream),
+            Self::Nats { .. } => nats::parse(stream),
+            Self::Mqtt { .. } => mqtt::parse(stream),
         }
     }
 }

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use super::chart::{STYLE, escape};
 use super::table::{short, spread};
 use super::{CaseResult, Results, ServerResult};
+use crate::servers::CONFIRMING;
 
 /// The server that the chart shows: `mles` with keys, entries and an archive.
 const OURS: &str = "mles-all";
@@ -76,9 +77,9 @@ impl CaseResult {
         self.servers.iter().find(|it| it.name == name)
     }
 
-    /// The names and medians of [`OURS`] and of the best server of another project.
+    /// The names and medians of [`OURS`] and of the best other server that promises as much.
     fn rivals(&self) -> Option<[(&str, f64); 2]> {
-        let is_other = |it: &&ServerResult| !it.is_floor() && !it.name.starts_with("mles");
+        let is_other = |server: &&ServerResult| CONFIRMING.contains(&&*server.name);
         let others = self.servers.iter().filter(is_other);
         let others = others.filter_map(|it| Some((&*it.name, it.value?.median)));
         let best = others.min_by(|a, b| a.1.total_cmp(&b.1))?;

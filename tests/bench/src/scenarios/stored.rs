@@ -13,7 +13,7 @@ pub(super) const POST_BYTES: usize = 200;
 /// Messages without a receipt.
 const IN_FLIGHT: u64 = 64;
 
-/// A server may confirm a message before it writes it. After this time, it has written everything.
+/// After this time, a server has finished its work in the background.
 pub(super) const WRITING: Duration = Duration::from_millis(1500);
 
 /// Joins a publisher, and waits for the answer to its join.
@@ -24,12 +24,15 @@ fn publisher(clients: &mut Clients, in_flight: u64) -> io::Result<Counted> {
     Ok(Counted::new(joined, STORED_BYTES, in_flight, 1))
 }
 
-/// The value is the server's CPU time for a message and its receipt.
+/// The value is the server's CPU time for a message and the confirmation that it is stored.
 pub(super) fn publish(clients: &mut Clients, meter: Meter, time: Duration) -> io::Result<Sample> {
     let mut publisher = publisher(clients, IN_FLIGHT)?;
+    // Mles commits more often in the first second of a session.
+    clients.rest(WRITING)?;
     let (running, start) = (meter.start()?, Instant::now());
     let count = publisher.run_for(clients, time)?;
     let per_second = Some(count as f64 / start.elapsed().as_secs_f64());
+    clients.wait_for_storage()?;
     clients.rest(WRITING)?;
     let sample = Sample::of_work(running.stop()?, count);
     Ok(Sample {

@@ -88,7 +88,7 @@ impl Server {
             Kind::PublicMles => {
                 public_mles::prepare(&mut command, address, &place.certificate, &folder)?;
             }
-            Kind::Nats | Kind::JetStream => {
+            Kind::Nats { .. } | Kind::JetStream => {
                 let mut settings = format!(
                     "listen: \"127.0.0.1:-1\"\nmax_connections: 100000\nwebsocket {{\n  listen: \"{address}\"\n  \
                      tls {{ cert_file: {chain:?}, key_file: {key:?} }}\n}}\n",
@@ -118,7 +118,7 @@ impl Server {
                     .args(["serve", "--config", "server.yml"])
                     .env("GOMAXPROCS", "1");
             }
-            Kind::Mosquitto => {
+            Kind::Mosquitto { .. } => {
                 // It doesn't start without a listener for plain MQTT.
                 let plain = free_address()?.port();
                 let settings = format!(

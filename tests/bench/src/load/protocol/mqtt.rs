@@ -1,4 +1,4 @@
-//! MQTT 3.1.1, with QoS 0.
+//! MQTT 3.1.1.
 
 use super::{Input, Member, Role};
 
@@ -39,11 +39,20 @@ pub(super) fn join(client: usize, member: &Member) -> Vec<u8> {
     out
 }
 
-/// The part of a PUBLISH packet before its payload.
-pub(super) fn publish(channel: &str, payload: usize) -> Vec<u8> {
+/// The part of a PUBLISH packet before its payload. A message with a number uses QoS 1.
+pub(super) fn publish(channel: &str, number: Option<u64>, payload: usize) -> Vec<u8> {
     let mut out = vec![];
-    push_header(&mut out, PUBLISH << 4, 2 + channel.len() + payload);
+    let (qos, id_length) = number.map_or((0, 0), |_| (1, 2));
+    push_header(
+        &mut out,
+        PUBLISH << 4 | qos << 1,
+        2 + channel.len() + id_length + payload,
+    );
     push_string(&mut out, channel);
+    if let Some(number) = number {
+        // A packet identifier is never 0.
+        out.extend(((number % 0xffff) as u16 + 1).to_be_bytes());
+    }
     out
 }
 
@@ -75,9 +84,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_message_with_qos_1_has_an_identifier() {
+        // Figure 3.11 of the standard.
+        assert_eq!(
+            publish("a/b", Some(9), 0),
+            [0x32, 7, 0, 3, b'a', b'/', b'b', 0, 10]
+        );
+    }
+
+    #[test]
     fn a_published_message_is_parsed() {
         // As in section 3.3 of the standard: 3 bytes of topic with their length, then the payload.
-        let mut stream = publish("a/b", 200);
+        let mut stream = publish("a/b", None, 200);
         assert_eq!(stream, [0x30, 0xcd, 0x01, 0, 3, b'a', b'/', b'b']);
         stream.extend([7; 200]);
         assert!(parse(&stream[..207]).is_none());

@@ -5,7 +5,7 @@ use super::{Input, Member, Role};
 /// The subject for the answers of JetStream.
 const INBOX: &str = "inbox";
 
-pub(super) fn join(member: &Member) -> String {
+pub(super) fn join(member: &Member, receipts: bool) -> String {
     let channel = &member.channel;
     let request = |api: &str, reply: &str, body: String| {
         format!(
@@ -25,7 +25,7 @@ pub(super) fn join(member: &Member) -> String {
         }
         Role::Publisher | Role::Writer | Role::HttpPublisher | Role::HttpFollower => String::new(),
     };
-    format!("CONNECT {{\"verbose\":false,\"pedantic\":false}}\r\n{commands}PING\r\n")
+    format!("CONNECT {{\"verbose\":{receipts},\"pedantic\":false}}\r\n{commands}PING\r\n")
 }
 
 /// The line before a payload.

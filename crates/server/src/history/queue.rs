@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, sync_channel};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 use crate::Node;
@@ -10,7 +10,7 @@ use crate::history::platform::Machine;
 use crate::history::waiter::Waiter;
 use mles_common::io::thread::lock;
 use mles_connection::incoming::IncomingBudget;
-use mles_sansio::history::{Backlog as Level, Input};
+use mles_sansio::history::Backlog as Level;
 use mles_sansio::{BATCH, Name, NodeId, StoredAt};
 
 use crate::history::backlog::{Backlog, WriterState};
@@ -20,6 +20,7 @@ use group::Group;
 
 mod group;
 mod items;
+mod level;
 
 pub(crate) use items::{Batch, Changes, Stored, Waiting, correct};
 
@@ -358,54 +359,6 @@ impl Queue {
     pub(crate) fn is_overflowing(&self) -> bool {
         lock(&self.state).backlog.is_overflowing()
     }
-
-    /// For how long senders have been paused.
-    pub(crate) fn paused_for(&self) -> Option<Duration> {
-        lock(&self.state)
-            .raised_at
-            .map(|at| self.machine.now() - at)
-    }
-
-    /// Blocks while a sender of this many bytes has to be paused. `None` is an unknown length.
-    pub(crate) fn wait_for_room(&self, bytes: Option<u64>) {
-        let is_small = bytes.is_some_and(|bytes| bytes <= SMALL_BODY);
-        let mut state = lock(&self.state);
-        while !state.is_closed
-            && (state.level == Level::Full || state.level == Level::High && !is_small)
-        {
-            state = wait(&self.level_changed, state, HOUR);
-        }
-    }
-
-    /// Ends the pause of senders if the writer hangs. It runs on a thread of its own until the queue is closed.
-    pub(crate) fn watch(&self) {
-        let mut state = lock(&self.state);
-        while !state.is_closed {
-            let is_low = state.level == Level::Low;
-            let interval = if is_low { HOUR } else { WATCH_INTERVAL };
-            state = wait(&self.level_changed, state, interval);
-            self.announce_level(self.machine.now(), &mut state);
-        }
-    }
-
-    /// One round of [`watch`](Self::watch). Returns when the next round is due.
-    pub(crate) fn watch_once(&self, now: Instant) -> Option<Instant> {
-        let mut state = lock(&self.state);
-        self.announce_level(now, &mut state);
-        (state.level != Level::Low).then(|| now + WATCH_INTERVAL)
-    }
-
-    /// The lock keeps the messages to the node in order.
-    fn announce_level(&self, now: Instant, state: &mut State) {
-        state.backlog.limit_arrivals(now);
-        let level = state.backlog.level(now);
-        if std::mem::replace(&mut state.level, level) != level {
-            let since = state.raised_at.unwrap_or(now);
-            state.raised_at = (level != Level::Low).then_some(since);
-            self.inbox.send(Input::Backlog(level));
-            self.level_changed.notify_all();
-        }
-    }
 }
 
 impl State {
@@ -478,11 +431,6 @@ impl State {
     }
 }
 
-fn wait<'a>(on: &Condvar, state: MutexGuard<'a, State>, most: Duration) -> MutexGuard<'a, State> {
-    let waited = on.wait_timeout(state, most);
-    waited.unwrap_or_else(PoisonError::into_inner).0
-}
-
 /// With entries of this cost in bytes, the writer does not wait for the interval between commits.
 pub(crate) const COST_HIGH: u64 = 4 << 20;
 
@@ -490,12 +438,7 @@ pub(crate) const COST_HIGH: u64 = 4 << 20;
 /// at least this many bytes.
 const THIN_MIN: u64 = 256 << 10;
 
-/// A request with a body of at most this many bytes waits only for a full backlog.
-const SMALL_BODY: u64 = 64 << 10;
-
 const WAITERS_MAX: usize = 4096;
-
-const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 

@@ -4,7 +4,7 @@
 //! It repeats this until the window has everything else. Then the ordinary replay follows.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -15,9 +15,11 @@ use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
 use crate::context::Context;
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
 use budget::{Account, Budget};
+use queue::Queue;
 
 mod budget;
 mod frames;
+mod queue;
 
 /// Time for the archive to make progress.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,12 +30,7 @@ const FETCHES_MAX: usize = 2;
 /// What all catch-ups of a node share.
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct CatchUps {
-    /// Sessions that wait for their turn. Some may have ended.
-    queue: VecDeque<ConnId>,
-    /// This many sessions at the front of the queue have found no room since memory was last freed.
-    passed_over: usize,
-    /// The account that has just freed memory for which sessions were waiting. Other accounts go first.
-    had_turn: Option<Account>,
+    queue: Queue,
     fetches: usize,
     /// The deadlines of unanswered requests whose sessions have ended. They still count, because the
     /// archive still works on them.
@@ -101,38 +98,28 @@ impl Sessions {
             progress_at: cx.now.mono,
             stage: Stage::Queued,
         }));
-        self.catch_ups.queue.push_back(conn);
+        self.enqueue(conn);
     }
 
     /// Starts the fetches of waiting sessions, as far as the limits allow.
     #[inline]
     pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
-        if let Some(account) = self.catch_ups.had_turn.take() {
-            self.move_to_back(account);
-        }
-        while let Some(&conn) = self.catch_ups.queue.get(self.catch_ups.passed_over)
-            && self.catch_ups.fetches + self.catch_ups.orphans.len() < FETCHES_MAX
+        while self.catch_ups.fetches + self.catch_ups.orphans.len() < FETCHES_MAX
+            && let Some(conn) = self.catch_ups.queue.pop(&self.catch_ups.budget)
         {
-            let account = self.session(conn).map(Account::of);
-            if account.is_none_or(|account| self.catch_ups.budget.has_room(account)) {
-                self.catch_ups.queue.remove(self.catch_ups.passed_over);
-                self.start_fetch(cx, conn);
-            } else {
-                self.catch_ups.passed_over += 1;
-            }
+            self.start_fetch(cx, conn);
         }
     }
 
-    fn move_to_back(&mut self, account: Account) {
-        let mut queue = core::mem::take(&mut self.catch_ups.queue);
-        let has_account = |conn: &ConnId| self.session(*conn).map(Account::of) == Some(account);
-        queue.make_contiguous().sort_by_cached_key(has_account);
-        self.catch_ups.queue = queue;
+    fn enqueue(&mut self, conn: ConnId) {
+        if let Some(account) = self.session(conn).map(Account::of) {
+            self.catch_ups.queue.push(account, conn);
+        }
     }
 
     pub(crate) fn limit_catch_ups(&mut self, bytes: u64) {
         self.catch_ups.budget.limit = bytes.max(1);
-        self.catch_ups.passed_over = 0;
+        self.catch_ups.queue.retry();
     }
 
     fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
@@ -172,8 +159,7 @@ impl Sessions {
     pub(crate) fn abandon_fetches(&mut self, cx: &mut Context, conn: ConnId) {
         self.catch_ups.forget_orphan(cx, conn);
         let queued = core::mem::take(&mut self.catch_ups.queue);
-        self.catch_ups.passed_over = 0;
-        for conn in [conn].into_iter().chain(queued) {
+        for conn in [conn].into_iter().chain(queued.into_sessions()) {
             let fetched = Fetched::failed(FetchId(Purpose::CatchUp(conn)));
             self.send_batch(cx, conn, fetched, &[]); // V4.3
         }
@@ -289,7 +275,7 @@ impl Sessions {
     ) {
         if frames.is_empty() {
             catch_up.stage = Stage::Queued;
-            self.catch_ups.queue.push_back(conn);
+            self.enqueue(conn);
         } else {
             let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
             let deadline = cx.now.mono + cx.config.replay_timeout;
@@ -321,7 +307,7 @@ impl Sessions {
         let mut catch_up = self.end_catch_up(cx, conn)?;
         (catch_up.stage, catch_up.progress_at) = (Stage::Queued, cx.now.mono);
         self.session_mut(conn)?.delivery = DeliveryState::CatchingUp(catch_up);
-        self.catch_ups.queue.push_back(conn);
+        self.enqueue(conn);
         Some(())
     }
 
@@ -352,9 +338,7 @@ impl CatchUps {
 
     fn free(&mut self, session: &Session, bytes: u64) {
         self.budget.release(Account::of(session), bytes);
-        if core::mem::take(&mut self.passed_over) > 0 {
-            self.had_turn = Some(Account::of(session));
-        }
+        self.queue.end_turn(Account::of(session));
     }
 
     /// Takes a session's catch-up, and frees its timer and its share of the limits.

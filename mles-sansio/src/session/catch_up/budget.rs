@@ -47,6 +47,10 @@ impl Budget {
         self.limit / 4
     }
 
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.total >= self.limit
+    }
+
     pub(super) fn has_room(&self, account: Account) -> bool {
         let margin = self
             .used

@@ -5,14 +5,16 @@ use std::fs::File;
 use std::path::Path;
 
 use bytes::Bytes;
-use mles_sansio::history::{self, Deletion, Loss};
+use mles_sansio::history::{self, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, Row};
 
 use crate::history::archive::senders;
 use crate::history::checksum;
-use crate::history::database::{BUSY_TIMEOUT, Trouble, dates, has_column, has_tables, watches};
+use crate::history::database::{
+    BUSY_TIMEOUT, Trouble, dates, deletions, has_column, has_tables, watches,
+};
 use crate::history::queue::Stored;
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
@@ -76,10 +78,11 @@ fn read_deletions(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Re
     if !connection.table_exists(None, "deletion")? {
         return Ok(());
     }
-    let mut select = connection.prepare("SELECT record FROM deletion ORDER BY rowid")?;
+    let mut select = connection
+        .prepare("SELECT channel, server, low, high, record FROM deletion ORDER BY rowid")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
-        if let Some(deletion) = row.get_ref(0)?.as_str().ok().and_then(Deletion::parse) {
+        if let Some(deletion) = deletions::parse(checksum::values(row)?) {
             restore(history::Input::RestoreDeletion(deletion).into());
         }
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use mles_sansio::history::Deletion;
 use mles_sansio::{Name, NodeId};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params};
 
 use super::Trouble;
@@ -14,6 +15,15 @@ const RECORDS_MAX: i64 = 60_000;
 /// Creates the tables, unless the file has them.
 pub(crate) fn add_tables(connection: &Connection) -> Result<(), Trouble> {
     Ok(connection.execute_batch(include_str!("deletions.sql"))?)
+}
+
+/// `None` if the row is altered. The table has no checksum, but each record repeats the other columns.
+pub(crate) fn parse([channel, server, low, high, record]: [ValueRef<'_>; 5]) -> Option<Deletion> {
+    let deletion = Deletion::parse(record.as_str().ok()?)?;
+    let range = deletion.range;
+    let ids = [range.server, range.low, range.high].map(|number| ValueRef::Integer(number as i64));
+    (channel == ValueRef::Text(deletion.channel.as_bytes()) && ids == [server, low, high])
+        .then_some(deletion)
 }
 
 /// Adds records to the log, unless it has them.

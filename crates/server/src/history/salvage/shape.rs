@@ -5,7 +5,7 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef::{self, Blob, Integer, Null, Real, Text};
 
 use crate::history::checksum;
-use crate::history::database::Trouble;
+use crate::history::database::{Trouble, deletions};
 
 pub(super) struct Shape {
     pub(super) table: String,
@@ -97,6 +97,9 @@ impl Shape {
                 }
                 ("tombstone", &[channel, server, high, low, newest, sum, ..]) => {
                     checksum::matches(sum, &[channel, server, low, high, newest])
+                }
+                ("deletion", &[channel, server, low, high, _, record, ..]) => {
+                    deletions::parse([channel, server, low, high, record]).is_some()
                 }
                 ("lost", &[_, origin, seq, ts, ..]) => is_message_id(origin, seq, ts),
                 ("origin", &[Integer(server), node, ..]) => {

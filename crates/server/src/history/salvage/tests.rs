@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::Channels;
-use mles_sansio::history::{Retention, Retentions};
+use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
 use mles_sansio::{Entry, Frame, NodeId};
 
 use super::*;
@@ -141,6 +141,17 @@ fn pages_without_messages_cost_no_message() {
         assert_eq!(file.number(COUNT), 1000, "{roots:?}");
         assert_eq!(file.number("SELECT bytes FROM kept"), bytes);
     }
+}
+
+#[test]
+fn an_altered_deletion_removes_no_further_messages() {
+    let file = Fixture::new();
+    let deletions =
+        [300, 400].map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
+    database::deletions::record(&connect(&file.path).unwrap(), &deletions).unwrap();
+    file.execute("UPDATE deletion SET high = 900 WHERE low = 400");
+    file.salvage();
+    assert_eq!(file.number("SELECT max(high) FROM deleting"), 300);
 }
 
 #[test]

@@ -128,6 +128,8 @@ pub enum Input {
     Repair,
     /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
     RepairLater,
+    /// The archive has gained something of this channel that peers may lack (V9.3).
+    Offer(Name),
     /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
     Copied(FetchId, Option<Box<Merge>>),
     /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).

@@ -64,6 +64,10 @@ impl Node {
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
             Input::Repair => self.peering.links.schedule_repair(&self.cx, None),
             Input::RepairLater => self.peering.links.repeat_repairs(&self.cx),
+            Input::Offer(channel) => self
+                .peering
+                .links
+                .offer(&self.cx, &channel, None, |_, _| true),
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
             Input::EnableReports => self.cx.reports_storage = true,
             Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),

@@ -256,20 +256,21 @@ impl<'a> Ledger<'a> {
         copy.expect("a message keeps its id").receipts.push(receipt);
     }
 
+    /// A sender has ended without a warning, which is a promise unless a server without an archive has confirmed the message.
+    pub(crate) fn imply_promise(&mut self, message: usize, server: usize, is_current: bool) {
+        let copies = &self.messages[message].copies;
+        let mut firsts = copies.iter().map(|copy| copy.receipts[0]);
+        if copies.is_empty() || firsts.any(|first| first.server == server || first.is_kept) {
+            self.promise(message, server, is_current);
+        }
+    }
+
     /// The sender was told that a message is stored. `is_current`: the process that has said so still runs.
     pub(crate) fn promise(&mut self, message: usize, server: usize, is_current: bool) {
         assert!(
             !self.messages[message].copies.is_empty(),
             "m{message} is confirmed, but no server has accepted it"
         );
-        // A sender that has moved since had its confirmation from a server without an archive.
-        let mut firsts = self.messages[message]
-            .copies
-            .iter()
-            .map(|copy| copy.receipts[0]);
-        if firsts.all(|first| first.server != server && !first.is_kept) {
-            return;
-        }
         let receipts = self.messages[message]
             .copies
             .iter_mut()

@@ -65,7 +65,10 @@ pub(crate) struct Archive {
 pub(crate) struct Omissions {
     /// Tombstones that have refused a message, which the node therefore does not know.
     pub(crate) refused: Vec<Deletion>,
+    /// Whether a payload was left out for lack of space.
     pub(crate) lacks_payload: bool,
+    /// The channels that have got such payloads from the window's table after all.
+    pub(crate) restored: BTreeSet<Name>,
 }
 
 /// Whether a file has the tables of the archive.
@@ -127,9 +130,11 @@ impl Archive {
         work: impl FnOnce(&mut Tables<'_>) -> Result<T, Trouble>,
     ) -> Result<T, Trouble> {
         let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
-        tables.payload_max = self.upkeep.payload_max();
         let result = work(&mut tables)?;
-        self.omissions.lacks_payload |= tables.lacks_payload;
+        self.omissions.lacks_payload |= tables.omissions.lacks_payload;
+        self.omissions
+            .restored
+            .append(&mut tables.omissions.restored);
         self.upkeep.grow(tables.finish()?);
         Ok(result)
     }

@@ -273,13 +273,13 @@ impl Backlog {
         self.cost -= freed;
     }
 
-    /// Whether a turn would contain nothing.
     pub(crate) fn correct_missed(&mut self, correction: &DateCorrection) {
         for Missed { last, .. } in self.missed.values_mut().chain(&mut self.missed_before) {
             correct(correction, &last.channel, &mut last.ts);
         }
     }
 
+    /// Whether a turn would contain nothing.
     pub(crate) fn is_empty(&self) -> bool {
         self.lines.is_empty() && self.missed.is_empty() && !self.has_missed_more
     }

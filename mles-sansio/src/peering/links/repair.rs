@@ -174,7 +174,7 @@ impl Links {
     }
 
     /// Offers a kept channel on the links that `select` chooses by the channel's state there.
-    fn offer(
+    pub(crate) fn offer(
         &mut self,
         cx: &Context,
         name: &Name,

@@ -13,7 +13,7 @@ black_box::suite!(
     a_returning_sender_learns_of_its_archived_messages,
     a_state_file_drops_the_copy_of_a_lost_message,
     a_trickle_is_archived_after_a_kill_even_without_keep,
-    a_file_above_the_size_limit_is_not_reported_as_stored,
+    a_file_that_the_size_limit_drops_is_not_reported_as_stored,
     ntfy_resumes_from_the_archive,
     opens_a_file_with_senders_and_a_trusted_time,
 );
@@ -106,14 +106,19 @@ fn a_trickle_is_archived_after_a_kill_even_without_keep(binary: &Binary) {
 }
 
 /// V7.2
-fn a_file_above_the_size_limit_is_not_reported_as_stored(binary: &Binary) {
+fn a_file_that_the_size_limit_drops_is_not_reported_as_stored(binary: &Binary) {
     let site = Site::new(binary);
     let server = site.start("--keep forever --keep-bytes 1MiB");
-    post(&server, ADMIN, CHANNEL, "first");
+    for _ in 0..10 {
+        post(&server, ADMIN, CHANNEL, "text".repeat(4000));
+    }
     let video = site.folder.path().join("video");
-    std::fs::write(&video, photo("video", 2 << 20)).unwrap();
-    let published = site.client(&server, &format!("pub --file {}", video.display()));
-    assert!(mentions(&published, "may not be stored"), "{published:?}");
+    // The first file would fit into an empty archive.
+    for size in [1_000_000, 2 << 20] {
+        std::fs::write(&video, photo("video", size)).unwrap();
+        let published = site.client(&server, &format!("pub --file {}", video.display()));
+        assert!(mentions(&published, "may not be stored"), "{published:?}");
+    }
 }
 
 /// V2.5, V7.3

@@ -210,7 +210,6 @@ impl World<'_> {
                 self.ledger.catch_up(member.reader, now)
             }
             ClientOutput::Notice(ClientNotice::Ended(end)) => {
-                // Success without a warning is a promise.
                 for message in member
                     .unreported
                     .drain(..)
@@ -218,7 +217,7 @@ impl World<'_> {
                     .filter(|_| end == Ended::Done)
                 {
                     self.ledger
-                        .promise(message, process.server, process.services.is_some());
+                        .imply_promise(message, process.server, process.services.is_some());
                 }
                 self.quit_member(index);
             }

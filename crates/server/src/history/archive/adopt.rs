@@ -9,6 +9,7 @@ use mles_sansio::history::{Loss, Retention};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{OptionalExtension, params};
 
+use super::files::INLINE_MAX;
 use super::read::channel_id;
 use super::write::{Tables, key};
 use crate::history::backlog::Missed;
@@ -26,6 +27,10 @@ struct Source {
 
 const IS_DEFERRED: &str =
     "SELECT 1 FROM kept JOIN guard ON guard.name = 'deferred ' || kept.id WHERE kept.name = ?";
+
+/// Whether a row was added without its payload, as on a nearly full disk.
+const IS_OMITTED: &str = "SELECT 1 FROM archived JOIN hole USING (channel, server) \
+    WHERE channel = ?1 AND server = ?2 AND archived.seq = ?3 AND has_file = 0 AND kind = 2 AND hole.seq >= ?3";
 
 /// Makes the next start adopt the channel of a message, even if its settings no longer keep that channel.
 pub(super) fn defer(tables: &mut Tables<'_>, message: &Stored) -> Result<(), Trouble> {
@@ -64,8 +69,9 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
             kept.insert(row.get(0)?, name.into());
         }
     }
-    let mut select =
-        connection.prepare("SELECT id, channel, origin, seq, ts FROM entry ORDER BY id")?;
+    let mut select = connection.prepare(
+        "SELECT id, channel, origin, seq, ts, octet_length(payload) FROM entry ORDER BY id",
+    )?;
     let mut rows = select.query([])?;
     let losses = read_losses(connection)?;
     let source = |loss: &Loss| {
@@ -108,6 +114,16 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         }
         if tables.accounts_for(channel, name, id)? {
             source.skipped = None;
+            if row.get(5).is_ok_and(|size: i64| size > INLINE_MAX as i64)
+                && tables.exists(IS_OMITTED, key(channel, id))?
+            {
+                if !tables.files.has_space()? {
+                    tables.omissions.lacks_payload = true;
+                } else if let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)? {
+                    tables.restore_payload(channel, name, &stored.record)?;
+                    tables.omissions.restored.insert(name.clone());
+                }
+            }
         } else if let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)?
             && !stored.is_announcement()
         {

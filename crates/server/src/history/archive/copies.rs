@@ -63,7 +63,7 @@ impl Tables<'_> {
             .try_for_each(|(kind, end)| self.insert_hole(channel, *kind, end.id, end.ts as i64))
     }
 
-    fn restore_payload(
+    pub(super) fn restore_payload(
         &mut self,
         channel: i64,
         name: &Name,

@@ -69,10 +69,14 @@ impl Files {
             .create(self.folder.join(PENDING))
     }
 
+    pub(crate) fn has_space(&self) -> io::Result<bool> {
+        Ok(self.machine.free_space(&self.folder)? >= FREE_MIN)
+    }
+
     /// Writes and syncs a payload. Returns false if the disk has too little space.
     pub(crate) fn write(&mut self, id: FileId, payload: &[u8]) -> io::Result<bool> {
         self.create()?;
-        let is_short = self.machine.free_space(&self.folder)? < FREE_MIN;
+        let is_short = !self.has_space()?;
         let was_short = self.is_short_of_space.swap(is_short, Ordering::Relaxed);
         if is_short {
             if !was_short {

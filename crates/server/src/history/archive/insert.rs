@@ -75,7 +75,7 @@ impl Tables<'_> {
             return Ok(());
         }
         let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
-        self.lacks_payload |= is_apart && !has_file;
+        self.omissions.lacks_payload |= is_apart && !has_file;
         let size = payload.len() as u64;
         self.insert_row(stored, is_apart.then_some(Apart { size, has_file }))
     }
@@ -95,8 +95,7 @@ impl Tables<'_> {
         }
         let is_stub = apart.is_some_and(|apart| !apart.has_file);
         if let Some(sent) = record.sent {
-            let fits = payload.len() as i64 <= self.payload_max;
-            self.runs.add(channel, sent, !is_stub && fits);
+            self.runs.add(channel, sent, !is_stub);
         }
         let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
         *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;

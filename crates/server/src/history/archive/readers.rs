@@ -272,12 +272,14 @@ impl FileReader for Readers {
     }
 
     fn has_dropped_payload(&self, channel: &str, id: EntryId, length: usize) -> bool {
-        if length > INLINE_MAX
-            && let Ok(Found::Message(message)) = self.find(channel, id)
-        {
-            return message.stub.is_some_and(|stub| stub.is_expired);
+        if length <= INLINE_MAX {
+            return false;
         }
-        !self.stores_payload_of(length)
+        match self.read(false, |connection| self.rows(connection, channel)?.find(id)) {
+            Ok(Found::Message(message)) => message.stub.is_some_and(|stub| stub.is_expired),
+            Ok(_) => !self.stores_payload_of(length),
+            Err(_) => true, // The server can't promise anything.
+        }
     }
 }
 

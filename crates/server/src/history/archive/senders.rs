@@ -51,6 +51,18 @@ impl Runs {
     }
 }
 
+/// A row has lost its payload, perhaps before its storage report. The sender's run now starts after that row.
+pub(super) fn exclude(connection: &Connection, channel: i64, rowid: i64) -> Result<(), Trouble> {
+    let mut select = connection.prepare_cached("SELECT sent FROM archived WHERE id = ?")?;
+    let sent: Option<String> = select.query_row([rowid], |row| row.get(0))?;
+    if let Some(sent) = sent.as_deref().and_then(Sent::parse) {
+        let update = "UPDATE sender SET low = ?3 + 1 WHERE channel = ?1 AND sender = ?2 AND ?3 BETWEEN low AND high";
+        let values = [channel, sent.sender as i64, sent.number.get() as i64];
+        connection.prepare_cached(update)?.execute(values)?;
+    }
+    Ok(())
+}
+
 /// The end of the run that contains the first message of a request.
 pub(crate) fn last_stored(
     connection: &Connection,

@@ -107,15 +107,6 @@ impl Upkeep {
         Ok(cutoffs)
     }
 
-    /// The largest payload that can stay. The limit is unknown before the first sweep.
-    pub(super) fn payload_max(&self) -> i64 {
-        if self.limit > 0 {
-            self.target()
-        } else {
-            i64::MAX
-        }
-    }
-
     /// The size to which a full archive shrinks.
     fn target(&self) -> i64 {
         self.limit - self.limit / SLACK_PART

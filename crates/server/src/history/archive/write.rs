@@ -6,6 +6,7 @@ use mles_sansio::history::{HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
+use super::Omissions;
 use super::files::{FileId, Files};
 use super::senders::Runs;
 use crate::history::database::Trouble;
@@ -31,10 +32,7 @@ pub(crate) struct Tables<'a> {
     /// By how many bytes each channel has grown.
     pub(super) growth: BTreeMap<i64, i64>,
     pub(super) runs: Runs,
-    /// Whether a payload was left out for lack of space.
-    pub(super) lacks_payload: bool,
-    /// The size limit removes a larger payload in the transaction that adds it.
-    pub(super) payload_max: i64,
+    pub(super) omissions: Omissions,
 }
 
 /// What a removal needs to know of a row.
@@ -64,8 +62,7 @@ impl<'a> Tables<'a> {
             channels: BTreeMap::new(),
             last_origin: None,
             runs: Runs::default(),
-            lacks_payload: false,
-            payload_max: i64::MAX,
+            omissions: Omissions::default(),
             growth: BTreeMap::new(),
         }
     }
@@ -307,6 +304,7 @@ impl<'a> Tables<'a> {
             [row.rowid],
         )?;
         *self.growth.entry(channel).or_default() -= row.file_bytes;
+        super::senders::exclude(self.connection, channel, row.rowid)?;
         self.raise_hole(channel, HoleKind::PayloadExpired, row.id, row.ts)?;
         Ok(Some(row.file_bytes))
     }

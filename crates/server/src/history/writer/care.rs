@@ -23,6 +23,9 @@ const CHECK_DELAY: Duration = Duration::from_secs(10 * 60);
 /// The least time after a salvage that has failed.
 const SALVAGE_RETRY: Duration = Duration::from_secs(10);
 
+/// Between two attempts to store the payloads that a nearly full disk has refused.
+pub(super) const RESTORE_INTERVAL: Duration = Duration::from_secs(10);
+
 /// The payload files that one transaction looks for.
 const PAYLOADS: usize = 1000;
 
@@ -41,6 +44,8 @@ pub(super) struct Care {
     next_measurement: Instant,
     /// `None` until the file is open.
     next_check: Option<Instant>,
+    /// If the archive has left out payloads: when to look for free space.
+    pub(super) next_restore: Option<Instant>,
     next_salvage: Instant,
     /// It doubles with each salvage, so that a dying disk is not filled with copies.
     salvage_pause: Duration,
@@ -56,6 +61,7 @@ impl Care {
             has_changed: false,
             next_measurement: now,
             next_check: None,
+            next_restore: None,
             next_salvage: now,
             salvage_pause: Duration::from_secs(1),
         }
@@ -86,7 +92,12 @@ impl Writer {
             self.care.needs_adoption = false;
             self.measure(now)?;
         }
+        self.restore_payloads(now)?;
         let next_check = self.check_if_due(now)?;
+        let next_check = self
+            .care
+            .next_restore
+            .map_or(next_check, |at| at.min(next_check));
         if self.review_payloads()? {
             return Ok(Some(now));
         }
@@ -116,6 +127,19 @@ impl Writer {
         self.care.next_measurement = now + Duration::from_millis(500 + rows);
         self.care.has_changed = false;
         self.counters.health().archive = figures;
+        Ok(())
+    }
+
+    fn restore_payloads(&mut self, now: Instant) -> Result<(), Trouble> {
+        if self.care.next_restore.is_none_or(|at| now < at) {
+            return Ok(());
+        }
+        self.care.next_restore = Some(now + RESTORE_INTERVAL);
+        if self.queue.is_saved() && opened(&mut self.database)?.restore_payloads()? {
+            (self.care.next_restore, self.care.has_changed) = (None, true);
+            self.policy.committed(self.queue.machine.now());
+            self.report_omissions(false);
+        }
         Ok(())
     }
 

@@ -74,7 +74,7 @@ impl Writer {
             return self.commit();
         }
         database.commit()?;
-        // After a short burst, the archive is soon up to date.
+        // The wait grows with the age of the trickle.
         let lasted = now - self.deferral.began.unwrap_or(now);
         self.deferral
             .deadline

@@ -2,6 +2,7 @@
 
 use mles_sansio::history::Input;
 
+use super::care::RESTORE_INTERVAL;
 use super::{Writer, opened};
 use crate::history::database::Trouble;
 
@@ -32,6 +33,14 @@ impl Writer {
             self.queue.inbox.send(Input::Repair); // V9.3
         } else if omissions.lacks_payload {
             self.queue.inbox.send(Input::RepairLater);
+        }
+        if omissions.lacks_payload {
+            self.care
+                .next_restore
+                .get_or_insert(self.queue.machine.now() + RESTORE_INTERVAL);
+        }
+        for channel in omissions.restored {
+            self.queue.inbox.send(Input::Offer(channel)); // V9.3
         }
         for deletion in omissions.refused {
             self.queue.inbox.send(Input::Erase(deletion)); // V9.7

@@ -8,19 +8,13 @@ use alloc::collections::BTreeMap;
 use crate::api::GroupId;
 use crate::session::Session;
 
-/// Feeds share one account, because any number of them may read the same channel.
+/// The sessions of a channel share an account, and so do the feeds of the same channels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Account {
-    Channel(GroupId),
-    Feeds,
-}
+pub(super) struct Account(GroupId);
 
 impl Account {
     pub(super) fn of(session: &Session) -> Self {
-        match session.feed {
-            Some(_) => Self::Feeds,
-            None => Self::Channel(session.group),
-        }
+        Self(session.group)
     }
 }
 

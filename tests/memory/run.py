@@ -60,6 +60,8 @@ class Load:
             assert self.post(f"filler{number}", self.medium) in (200, 202)
         for channel, body in itertools.product(BUSY, [self.largest, self.largest, self.medium]):
             assert self.post(channel, body) in (200, 202)
+        # JSON needs six bytes for each of these characters.
+        assert self.send("kept.text", "\x01" * len(self.largest))
 
     def upload(self, number: int) -> None:
         for turn in itertools.count(number):
@@ -73,7 +75,7 @@ class Load:
                 is_accepted = False
             self.counts["uploads accepted" if is_accepted else "uploads refused"] += 1
 
-    def send(self, channel: str, body: bytes) -> bool:
+    def send(self, channel: str, body: str | bytes) -> bool:
         with join(self.server.socket(3), channel, entries=os.urandom(16).hex(), sent=0, last=0) as client:
             send(client, body)
             read_until(client, b'"accepted":1')
@@ -85,6 +87,8 @@ class Load:
         routes: list[Callable[[], ssl.SSLSocket]] = [
             lambda: session(channel),
             lambda: session(channel, entries=token, last=0),
+            lambda: session(channel, entries=token, stubs=1000, live_stubs=True),
+            lambda: request("/mles/kept.text/messages?before=now"),
             lambda: session("kept.0", entries=token, start=1),
             lambda: session("kept.0,kept.1", entries=token, feed=True, watch=100, live="end"),
             lambda: request(f"/mles/{channel}/messages?follow"),
@@ -99,13 +103,13 @@ class Load:
 
     def check_quiet_channel(self) -> float:
         """Returns the seconds for a catch-up from the archive and a new message."""
-        began = time.monotonic()
+        began, text = time.monotonic(), os.urandom(8).hex()
         # The window has evicted the first message.
         with join(self.server.socket(4), "kept.quiet", entries=os.urandom(16).hex(), start=1) as reader:
             read_until(reader, b"the first")
             with join(self.server.socket(4), "kept.quiet") as writer:
-                send(writer, "the last")
-                read_until(reader, b"the last")
+                send(writer, text)
+                read_until(reader, text.encode())
         return time.monotonic() - began
 
 
@@ -136,10 +140,13 @@ def measure(program: Path, folder: Path, memory: int, threads: int, seconds: int
             readers.callback(load.is_over.set)
             uploads = pool.map(load.upload, range(UPLOADERS))
             stalled = [readers.enter_context(load.stall(number)) for number in range(READERS)]
-            time.sleep(seconds)
             delay = load.check_quiet_channel()
+            time.sleep(seconds)
+            delay = max(delay, load.check_quiet_channel())
             load.counts.update(f"readers {state(reader)}" for reader in stalled)
         assert not load.counts["readers invalid"], load.counts
+        assert load.counts["readers served"] > READERS // 3, load.counts
+        assert delay < 30, f"the quiet channel took {delay:.0f} s"
         list(uploads)
         assert load.counts["uploads accepted"] > 0
         for path in load.confirmed:

@@ -9,10 +9,10 @@
 //! | outboxes and buffers | 2.5 for each I/O thread | the slowest readers are disconnected |
 //! | messages that wait for the archive | 1 | senders are paused, and any excess reduces the first row |
 //! | catch-ups from the archive | 3.5, and 1 for the last answer | the sessions wait |
-//! | pages and downloads | 1, and 2 for the last page | 503 |
+//! | pages and downloads | 2, and 1 for the last page | 503 |
 //! | short-lived copies, and the catch-up of a peer | 1.5 | |
 //!
-//! `tests/memory/run.py` fills all of them at once. Add each new buffer that grows with load to both places.
+//! `tests/memory/run.py` loads all of them at once. Add each new buffer that grows with load to both places.
 
 use std::fs;
 use std::path::Path;
@@ -98,7 +98,7 @@ impl Budgets {
     }
 
     pub(crate) fn responses(self) -> u64 {
-        self.share
+        2 * self.share
     }
 }
 
@@ -116,6 +116,7 @@ pub(crate) fn warning(settings: &Settings, limit: u64) -> Option<String> {
         .memory
         .unwrap_or_else(|| demand.total(config.max_message as u64));
     let advice = match suggestion(limit - limit / 8) {
+        Some(_) if settings.memory.is_some() => "raise that limit, or lower --memory".to_owned(),
         Some(memory) => format!("set --memory {}, or raise that limit", show_size(memory)),
         None => "raise that limit".to_owned(),
     };

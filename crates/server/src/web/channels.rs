@@ -135,6 +135,9 @@ impl Channels {
         };
         match response {
             Ok(Reply::Response(response)) => Reply::Response(for_any_origin(response)),
+            Ok(Reply::Generated(response, body)) => {
+                Reply::Generated(for_any_origin(response), body)
+            }
             Ok(reply @ (Reply::Last(_) | Reply::Session(_))) => reply,
             // Q2.4: each guess at a key costs a connection, which the limits count.
             Err(response) => Reply::Last(for_any_origin(response)),
@@ -191,7 +194,7 @@ impl Channels {
             ("GET" | "HEAD", Resource::Messages) => {
                 let caller = caller(target.channel)?;
                 match query::PageQuery::parse(head)? {
-                    Some(query) => self.page(request, caller, &query).map(Reply::Response),
+                    Some(query) => self.page(request, caller, &query),
                     None => self.read(request, caller, accepted),
                 }
             }

@@ -11,6 +11,9 @@ use mles_connection::http::{self, Head};
 use crate::web::compress;
 use crate::web::message::{Response, from_bytes};
 
+/// A browser requests many files at once, and each encoder takes megabytes.
+static ENCODER: Mutex<()> = Mutex::new(());
+
 /// By path.
 #[derive(Debug, Default)]
 pub(crate) struct PackedPage(Mutex<HashMap<String, Arc<PackedFile>>>);
@@ -68,10 +71,16 @@ impl PackedFile {
     fn compressed(&self, head: &Head<'_>, source: &[u8]) -> Option<(&'static str, Bytes)> {
         let [brotli, gzip] = ["br", "gzip"].map(|it| head.encoding_weight(it).unwrap_or(0.0));
         let (coding, body) = if gzip > brotli {
-            let pack = || compress::gzip(source).map(Bytes::from);
+            let pack = || {
+                let _turn = lock(&ENCODER);
+                compress::gzip(source).map(Bytes::from)
+            };
             ("gzip", self.gzip.get_or_init(pack))
         } else if brotli > 0.0 {
-            let pack = || Some(compress::brotli(source, source.len() as u64).ok()??.into());
+            let pack = || {
+                let _turn = lock(&ENCODER);
+                Some(compress::brotli(source, source.len() as u64).ok()??.into())
+            };
             ("br", self.brotli.get_or_init(pack))
         } else {
             return None;

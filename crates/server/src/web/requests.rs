@@ -15,7 +15,7 @@ use crate::web::connection::{Connection, Input};
 use crate::web::message::{Body, Request, Response};
 use crate::web::outgoing::PIECE;
 use crate::web::tunnel;
-use crate::web::write::write;
+use crate::web::write::{Generated, write};
 
 /// How to answer requests.
 pub(crate) struct Service<'a> {
@@ -37,6 +37,8 @@ pub(crate) enum Reply {
     Response(Response),
     /// The connection is closed after it.
     Last(Response),
+    /// The second field replaces the empty body of the response.
+    Generated(Response, Generated),
     /// A session writes the response.
     Session(Box<Reader>),
 }
@@ -171,7 +173,7 @@ impl Service<'_> {
             let mut response =
                 Response::text(501, "Send the body with Content-Length, or chunked.");
             self.admission.answered(response.status);
-            write(&mut response, head, false, input.inner)?;
+            write(&mut response, None, head, false, input.inner)?;
             return Ok(Some(End::Close));
         };
         let encrypted = input.inner.is_encrypted();
@@ -187,9 +189,10 @@ impl Service<'_> {
             encrypted,
             body: &mut body,
         });
-        let (mut response, is_last) = match reply {
-            Reply::Response(response) => (response, false),
-            Reply::Last(response) => (response, true),
+        let (mut response, generated, is_last) = match reply {
+            Reply::Response(response) => (response, None, false),
+            Reply::Generated(response, body) => (response, Some(body), false),
+            Reply::Last(response) => (response, None, true),
             Reply::Session(reader) => {
                 self.admission.answered(200);
                 return Ok(Some(End::Session(reader)));
@@ -200,8 +203,11 @@ impl Service<'_> {
         let is_stopping = self.admission.availability() == Availability::ShuttingDown
             || self.admission.is_draining();
         let keep = is_complete && !is_last && !is_stopping && head.keeps_alive();
-        (self.report)(Activity::sending(&response.body));
-        let keep = write(&mut response, head, keep, input.inner)?;
+        (self.report)(match generated {
+            Some(_) => Activity::Request,
+            None => Activity::sending(&response.body),
+        });
+        let keep = write(&mut response, generated, head, keep, input.inner)?;
         if let Body::Tunnel(tunnel) = &mut response.body {
             tunnel::run(input, &mut tunnel.0)?;
             return Ok(Some(End::Close));

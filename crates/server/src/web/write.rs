@@ -1,6 +1,7 @@
 //! Writes a response in as few records and system calls as possible.
 
-use std::io::{self, ErrorKind, Read, Write};
+use std::fmt;
+use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::time::SystemTime;
 
 use mles_connection::http::Head;
@@ -10,15 +11,30 @@ use crate::web::message::{Body, Response};
 use crate::web::outgoing::{Outgoing, PIECE};
 use crate::web::proxy::UpstreamBody;
 
+/// A body that is made while it is sent, because its text can be much larger than its source.
+pub(crate) struct Generated {
+    pub(crate) length: u64,
+    pub(crate) source: Box<dyn fmt::Display>,
+}
+
+impl fmt::Debug for Generated {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Generated({})", self.length)
+    }
+}
+
 /// Writes a response, except for what follows an upgrade. Returns whether the connection stays open for another request.
 pub(crate) fn write(
     response: &mut Response,
+    generated: Option<Generated>,
     head: &Head<'_>,
     keep: bool,
     connection: &mut Connection<'_>,
 ) -> io::Result<bool> {
     let has_body = head.method() != "HEAD";
-    let length = response.body.length();
+    let length = generated
+        .as_ref()
+        .map_or(response.body.length(), |body| Some(body.length));
     let is_endless = length.is_none() && has_body && matches!(response.body, Body::Stream(_));
     let is_chunked = is_endless && head.is_http11();
     let keep = keep && (is_chunked || !is_endless);
@@ -39,6 +55,16 @@ pub(crate) fn write(
     }
     let mut out = response.head(&own, length);
     out.extend_from_slice(b"\r\n");
+    if let Some(body) = generated.filter(|_| has_body) {
+        let mut buffered = BufWriter::with_capacity(PIECE, connection);
+        let result = buffered
+            .write_all(&out)
+            .and_then(|()| write!(buffered, "{}", body.source))
+            .and_then(|()| buffered.flush());
+        // Dropping the buffer would wait for a stalled client once more.
+        drop(buffered.into_parts());
+        return result.map(|()| keep);
+    }
     match &mut response.body {
         _ if !has_body => connection.write_all(&out)?,
         Body::Bytes(bytes) if bytes.len() <= PIECE => {

@@ -117,6 +117,9 @@ impl Channels {
         };
         Some(match reply {
             Ok(Reply::Response(response)) => Reply::Response(for_any_origin(response)),
+            Ok(Reply::Generated(response, body)) => {
+                Reply::Generated(for_any_origin(response), body)
+            }
             Ok(reply @ (Reply::Last(_) | Reply::Session(_))) => reply,
             // Q2.4
             Err(error) => {

@@ -1,7 +1,8 @@
 //! Pages of older messages, and search (spec: V6.1, V6.2).
 
-use std::fmt::Write;
+use std::fmt::{self, Write};
 
+use bytes::Bytes;
 use data_encoding::BASE64;
 use mles_connection::internal::write_sent;
 use mles_connection::json;
@@ -13,8 +14,12 @@ use mles_sansio::{Kind, Record};
 use super::Channels;
 use super::query::{self, Before, PageQuery};
 use super::reading::unavailable;
+use super::responses::Counted;
 use crate::history::shared::Position;
 use crate::web::message::{Body, Request, Response};
+use crate::web::outgoing::PIECE;
+use crate::web::requests::Reply;
+use crate::web::write::Generated;
 
 impl Channels {
     pub(super) fn page(
@@ -22,13 +27,13 @@ impl Channels {
         request: &Request<'_, '_>,
         caller: Caller,
         query: &PageQuery,
-    ) -> Result<Response, Response> {
+    ) -> Result<Reply, Response> {
         let reading = self.reading(request, caller)?;
         let before = match query.before {
             Before::Position(position) => position,
             Before::Id(id) => match reading.view.find(id).map_err(unavailable)?.ts() {
                 Some(ts) => Position::new(ts, id),
-                None => return Ok(super::message::unknown()),
+                None => return Ok(Reply::Response(super::message::unknown())),
             },
         };
         let matches = query
@@ -45,45 +50,143 @@ impl Channels {
             .view
             .page_within(wanted, self.responses.page_bytes());
         let mut selected = selected.map_err(unavailable)?;
-        let page = self
+        let reservation = self
             .responses
             .reserve(selected.bytes)
             .map_err(unavailable)?;
         reading
             .load(&mut selected, query.stubs)
             .map_err(unavailable)?;
-        let mut text = String::new();
-        for message in selected.messages {
-            write_line(&message, &mut text);
+        // The budget does not count the payload behind a stub.
+        for message in selected
+            .messages
+            .iter_mut()
+            .filter(|message| message.stub.is_some())
+        {
+            message.record.entry.frame.payload = Bytes::new();
         }
-        let _ = match selected.next {
-            Some(next) => writeln!(text, r#"{{"next":"{}"}}"#, query::cursor(next)),
-            None => writeln!(text, r#"{{"next":null}}"#),
+        let page = Page {
+            messages: selected.messages,
+            next: selected.next,
+            _reservation: reservation,
         };
-        Ok(Response::new(200)
+        let response = Response::new(200)
             .with("Content-Type", "application/x-ndjson; charset=utf-8")
             .with("Cache-Control", "no-store")
-            .with("X-Content-Type-Options", "nosniff")
-            .body(Body::Bytes(page.finish(text.into()))))
+            .with("X-Content-Type-Options", "nosniff");
+        let mut draft = Draft::default();
+        let _ = write!(draft, "{page}"); // It can't fail.
+        if draft.length <= PIECE {
+            return Ok(Reply::Response(
+                response.body(Body::Bytes(draft.text.into())),
+            ));
+        }
+        let body = Generated {
+            length: draft.length as u64,
+            source: Box::new(page),
+        };
+        Ok(Reply::Generated(response, body))
     }
 }
 
-fn write_line(message: &Archived, out: &mut String) {
-    let (record, payload) = (&message.record, &message.record.frame.payload);
-    json::begin_message(record.id(), record.ts, &record.uid, record.frame.kind, out);
-    write_sent(record.sent, out);
-    match (message.stub, record.frame.kind) {
-        (Some(stub), _) => json::write_stub(stub, out),
-        (None, Kind::Text) => {
-            out.push_str(r#","payload":""#);
-            json::escape(&String::from_utf8_lossy(payload), out);
-            out.push('"');
+/// Measures a text, and keeps it if it is short.
+#[derive(Default)]
+struct Draft {
+    text: String,
+    length: usize,
+}
+
+impl Write for Draft {
+    fn write_str(&mut self, part: &str) -> fmt::Result {
+        self.length += part.len();
+        if self.length <= PIECE {
+            self.text.push_str(part);
         }
-        (None, Kind::Binary) => {
-            out.push_str(r#","base64":""#);
-            BASE64.encode_append(payload, out);
-            out.push('"');
+        Ok(())
+    }
+}
+
+struct Page {
+    messages: Vec<Archived>,
+    next: Option<Position>,
+    _reservation: Counted,
+}
+
+impl fmt::Display for Page {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut buffer = String::new();
+        for message in &self.messages {
+            write_line(message, &mut buffer, out)?;
+        }
+        match self.next {
+            Some(next) => writeln!(out, r#"{{"next":"{}"}}"#, query::cursor(next)),
+            None => writeln!(out, r#"{{"next":null}}"#),
         }
     }
-    json::end_message(true, message.follows_hole, out);
+}
+
+/// The bytes of a payload that are encoded at once. Base64 needs a multiple of 3.
+const PART: usize = 3 << 10;
+
+fn write_line(message: &Archived, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
+    let (record, payload) = (&message.record, &message.record.frame.payload);
+    let mut flush = |buffer: &mut String| out.write_str(buffer.drain(..).as_str());
+    json::begin_message(
+        record.id(),
+        record.ts,
+        &record.uid,
+        record.frame.kind,
+        buffer,
+    );
+    write_sent(record.sent, buffer);
+    match (message.stub, record.frame.kind) {
+        (Some(stub), _) => json::write_stub(stub, buffer),
+        (None, Kind::Text) => {
+            buffer.push_str(r#","payload":""#);
+            let text = String::from_utf8_lossy(payload);
+            let mut rest = &*text;
+            while let Some((part, later)) =
+                (PART..rest.len()).find_map(|end| rest.split_at_checked(end))
+            {
+                json::escape(part, buffer);
+                flush(buffer)?;
+                rest = later;
+            }
+            json::escape(rest, buffer);
+            buffer.push('"');
+        }
+        (None, Kind::Binary) => {
+            buffer.push_str(r#","base64":""#);
+            for part in payload.chunks(PART) {
+                BASE64.encode_append(part, buffer);
+                flush(buffer)?;
+            }
+            buffer.push('"');
+        }
+    }
+    json::end_message(true, message.follows_hole, buffer);
+    flush(buffer)
+}
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::{Entry, Frame, NodeId};
+
+    use super::*;
+
+    #[test]
+    fn a_long_text_is_divided_between_characters() {
+        let text = "€\u{1}\u{202e}".repeat(PART);
+        let entry = Entry {
+            origin: NodeId(1),
+            seq: 1,
+            ts: 1,
+            uid: "alice".into(),
+            frame: Frame::text(text.clone()),
+        };
+        let mut line = String::new();
+        write_line(&Record::from(entry).into(), &mut String::new(), &mut line).unwrap();
+        let parsed: serde_json::Value = serde_json::from_str(&line).unwrap();
+        assert_eq!(parsed["payload"], text);
+    }
 }

@@ -40,9 +40,9 @@ impl Channels {
 
 pub(super) fn unavailable(why: Unavailable) -> Response {
     why.log();
-    Response::text(
-        503,
-        "The server can't read its archive now: try again later.",
-    )
-    .with("Retry-After", "5")
+    let text = match matches!(why, Unavailable::Busy) {
+        true => "The server is busy with other pages and downloads: try again later.",
+        false => "The server can't read its archive now: try again later.",
+    };
+    Response::text(503, text).with("Retry-After", "5")
 }

@@ -20,7 +20,7 @@ pub(crate) struct Budget {
     used: Arc<AtomicU64>,
 }
 
-/// A response's body. It counts in the budget until it is dropped.
+/// A response's payloads count in the budget until this is dropped. Only a download has a `body`.
 pub(super) struct Counted {
     body: Bytes,
     counted: u64,
@@ -30,17 +30,15 @@ pub(super) struct Counted {
 impl Budget {
     /// The limit on the payloads of one page, so that several pages fit.
     pub(super) fn page_bytes(&self) -> u64 {
-        self.limit.map_or(u64::MAX, |limit| limit / 8)
+        self.limit.map_or(u64::MAX, |limit| limit / 16)
     }
 
     /// Starts a response with this many bytes of payloads.
     pub(super) fn reserve(&self, payloads: u64) -> Result<Counted, Unavailable> {
-        // The payloads, and their text in Base64.
-        let counted = payloads * 7 / 3;
-        let before = self.used.fetch_add(counted, Ordering::Relaxed);
+        let before = self.used.fetch_add(payloads, Ordering::Relaxed);
         let response = Counted {
             body: Bytes::new(),
-            counted,
+            counted: payloads,
             used: self.used.clone(),
         };
         match payloads > SMALL && before >= self.limit.unwrap_or(UNSENT_MAX) {
@@ -52,19 +50,13 @@ impl Budget {
     /// Counts a download, which keeps its payload in memory even after the history has evicted it.
     pub(super) fn hold(&self, body: Bytes) -> Result<Bytes, Unavailable> {
         match self.limit {
-            Some(_) => Ok(self.reserve(body.len() as u64)?.finish(body)),
+            Some(_) => {
+                let mut counted = self.reserve(body.len() as u64)?;
+                counted.body = body;
+                Ok(Bytes::from_owner(counted))
+            }
             None => Ok(body),
         }
-    }
-}
-
-impl Counted {
-    /// Replaces the estimate by the size of the body.
-    pub(super) fn finish(mut self, body: Bytes) -> Bytes {
-        self.used.fetch_add(body.len() as u64, Ordering::Relaxed);
-        self.used.fetch_sub(self.counted, Ordering::Relaxed);
-        (self.counted, self.body) = (body.len() as u64, body);
-        Bytes::from_owner(self)
     }
 }
 

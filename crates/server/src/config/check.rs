@@ -72,6 +72,10 @@ impl Check {
         self.given.get(key)
     }
 
+    pub(crate) fn is_default(&self, key: &str) -> bool {
+        self.origin(key) == DEFAULT
+    }
+
     /// Where this setting was written: `--limit`, `MLES_LIMIT`, `/etc/mles.toml:3`, `default`.
     pub(crate) fn origin(&self, key: &str) -> &str {
         self.given(key).map_or(DEFAULT, |raw| &raw.origin)

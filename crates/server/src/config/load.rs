@@ -158,7 +158,11 @@ impl Settings {
             ntfy: check.switch("ntfy"),
             expectations: check.expectations(),
             file: check.path("config"),
-            history_file_warning: check.history_file_warning(&config),
+            warnings: check
+                .history_file_warning(&config)
+                .into_iter()
+                .chain(check.lowered_message_warning(&config))
+                .collect(),
             config,
         };
         let only_checks = options.get_flag("check-config") || options.get_flag("check-restart");

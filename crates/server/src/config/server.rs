@@ -51,8 +51,8 @@ pub struct Settings {
     pub(crate) public_url: Option<String>,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
-    /// Present if a variable overrides the history file that the configuration file names.
-    pub(crate) history_file_warning: Option<String>,
+    /// The warnings that depend on where a setting comes from.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl From<Config> for Settings {
@@ -72,7 +72,7 @@ impl From<Config> for Settings {
             budgets: None,
             public_url: None,
             file: None,
-            history_file_warning: None,
+            warnings: Vec::new(),
         }
     }
 }

@@ -22,7 +22,7 @@ impl Settings {
         let mut warnings = crate::silence::warnings(self);
         warnings.extend(wildcard_warning(kept).map(|warning| format!("--keep: {warning}")));
         warnings.extend(wildcard_warning(watched).map(|warning| format!("--expect: {warning}")));
-        warnings.extend(self.history_file_warning.clone());
+        warnings.extend(self.warnings.clone());
         warnings
     }
 }

@@ -8,7 +8,7 @@ use rustix::process::{Resource, getrlimit};
 use super::{Budgets, Demand};
 use crate::config::check::Check;
 use crate::config::units::{KIB, MIB, show_size};
-use crate::config::{THREADS_MAX, settings};
+use crate::config::{Config, THREADS_MAX, settings};
 
 /// The settings that take memory.
 const KEYS: [&str; 8] = [
@@ -24,6 +24,9 @@ const KEYS: [&str; 8] = [
 
 /// Defaults shrink no further than to those for this much memory.
 const SCALE_MIN: u64 = 32 * MIB;
+
+/// Enough for the sensors of a house that all wake up at the same time.
+const REQUESTS_MIN: u64 = 64;
 
 /// Larger shares help only with larger messages.
 const SHARE_MAX: u64 = 32 * MIB;
@@ -55,15 +58,23 @@ impl Check {
         Some(Budgets { share })
     }
 
+    /// Other servers may accept messages that this one would miss.
+    pub(crate) fn lowered_message_warning(&self, config: &Config) -> Option<String> {
+        let size = config.max_message as u64;
+        let is_lowered = self.is_default("max-message") && size < capped("max-message", u64::MAX);
+        (is_lowered && config.peering.is_on()).then(|| format!("--memory lowers --max-message to {}, so this server misses the larger messages of other servers: set the same --max-message on all of them", show_size(size)))
+    }
+
     /// The explicit settings, with the defaults for `scale` bytes of memory.
     fn demand(&mut self, scale: u64) -> Demand {
         let scale = scale / MIB;
         let cores = available_parallelism()
             .map_or(1, |cores| cores.get() as u64)
             .min(THREADS_MAX.into());
-        let requests = self
-            .explicit("filelimit")
-            .unwrap_or(capped("filelimit", scale / 2));
+        let requests = self.explicit("filelimit").unwrap_or(capped(
+            "filelimit",
+            (scale / 2).max(REQUESTS_MIN.min(scale * 2 / 3)),
+        ));
         let open_files = getrlimit(Resource::Nofile).maximum;
         let sessions = descriptors(open_files, open_files, None, requests as u32).max_sessions;
         let of_channel = self.explicit("history-channel-bytes").unwrap_or(0);

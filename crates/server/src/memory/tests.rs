@@ -82,3 +82,13 @@ fn budgets_above_the_control_group_cause_a_warning() {
     assert!(!warns("--memory 256MiB", 400));
     assert!(warns("--memory 512MiB", 400));
 }
+
+#[test]
+fn a_lowered_message_limit_causes_a_warning_only_with_peers() {
+    let warns = |line| !load(line).unwrap().warnings.is_empty();
+    assert!(warns("--memory 96MiB --peer wss://example.org"));
+    assert!(!warns(
+        "--memory 96MiB --peer wss://example.org --max-message 1MiB"
+    ));
+    assert!(!warns("--memory 96MiB"));
+}

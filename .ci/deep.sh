@@ -193,6 +193,7 @@ installations() {
 # seconds of a shutdown, for which a busy emulator is too slow, and the restart with a missing program, because the
 # emulator does not tell a process why its child could not start.
 server_on_arm() {
+    [ "${RELEASE_ARCH:-arm64}" = arm64 ] || { echo "skipped: the server on arm64, because of RELEASE_ARCH"; return; }
     [ -d target/workflow/packaging ] || packages
     mkdir -p target/arm64
     tar -C target/arm64 --strip-components=1 -xzf target/workflow/packaging/v*/mles-*-aarch64-linux.tar.gz

@@ -76,7 +76,8 @@ impl ServerTls {
             self.fill(socket, &mut buffer)?;
         }
         match self.connection.protocol_version() {
-            // Session tickets are left. They leave with the first response.
+            // Session tickets leave with the first response. Python's `websockets` can lose its request if one thread reads
+            // a ticket while another one writes.
             Some(ProtocolVersion::TLSv1_3) => Ok(()),
             Some(_) | None => self.flush(socket),
         }
@@ -127,11 +128,9 @@ impl ServerTls {
     /// Takes bytes that came from the socket, and sends what TLS itself answers.
     fn receive_from(&mut self, socket: &mut impl Write, bytes: &mut [u8]) -> io::Result<()> {
         self.new_bytes += bytes.len();
-        let before = self.unsent.rest().len();
+        let (before, was_open) = (self.unsent.rest().len(), !self.connection.is_handshaking());
         let received = self.receive(bytes);
-        if received.is_err()
-            || self.unsent.rest().len() > before && !self.connection.is_handshaking()
-        {
+        if received.is_err() || self.unsent.rest().len() > before && was_open {
             // A socket without room gets it later.
             let _ = self.flush(socket);
         }

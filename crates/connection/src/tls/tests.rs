@@ -5,7 +5,7 @@ use std::time::SystemTime;
 
 use ::ring::aead::{AES_128_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use mles_server::tls::self_signed::local_certificate;
-use mles_server::tls::{CertificateResolver, server_config};
+use mles_server::tls::{CertificateResolver, server_config, with_resumption};
 use rustls::client::UnbufferedClientConnection;
 use rustls::crypto::ring;
 use rustls::version::{TLS12, TLS13};
@@ -93,7 +93,8 @@ impl Ends {
         Self {
             client: ClientConnection::new(Arc::new(config), name).unwrap(),
             wire: Wire::new(piece),
-            server: ServerTls::new(server_config(&Arc::new(resolver))).unwrap(),
+            server: ServerTls::new(with_resumption(&server_config(&Arc::new(resolver))).unwrap())
+                .unwrap(),
         }
     }
 
@@ -363,4 +364,13 @@ fn mistakes_are_answered_with_an_alert() {
     );
     // A fatal alert (RFC 8446 section 6): decode_error.
     assert_eq!(ends.wire.to_client, [21, 3, 3, 0, 2, 2, 50]);
+}
+
+#[test]
+fn tickets_leave_with_the_first_response() {
+    let mut ends = Ends::open(&TLS13, usize::MAX);
+    assert_eq!(ends.client.tls13_tickets_received(), 0);
+    ends.server.write(&mut ends.wire, b"response").unwrap();
+    assert_eq!(ends.client_reads().unwrap(), b"response");
+    assert!(ends.client.tls13_tickets_received() > 0);
 }

@@ -147,6 +147,18 @@ impl Ledger<'_> {
         let may_forget = may_forget
             || self.setup.limits.channel_bytes < self.bytes as u64
                 && self.setup.servers[setup.server].keep[setup.channel] == "latest";
+        // The same applies if a peer's messages evict one while a joiner waits, although the joiner still gets it.
+        let of_channel = self
+            .messages
+            .iter()
+            .filter(|message| message.channel == setup.channel);
+        let may_evict = of_channel.count() > self.setup.limits.window
+            || self.setup.limits.channel_bytes < self.bytes as u64;
+        let may_forget = may_forget
+            || may_evict
+                && !self.is_single()
+                && !self.keeps_all(setup.server, setup.channel)
+                && reader.gaps.iter().all(|gap| gap.place == 0);
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",

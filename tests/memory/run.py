@@ -148,6 +148,7 @@ def measure(program: Path, folder: Path, memory: int, threads: int, seconds: int
             load.counts.update(f"readers {state(reader)}" for reader in stalled)
         assert not load.counts["readers invalid"], load.counts
         assert load.counts["readers served"] > READERS // 3, load.counts
+        assert delay < 15, f"the quiet channel has waited for {delay:.0f} s"
         list(uploads)
         assert load.counts["uploads accepted"] > 0
         for path in load.confirmed:

@@ -123,6 +123,13 @@ impl Fetch {
     pub fn is_refill(&self) -> bool {
         matches!(self.id.0, Purpose::Refill(_))
     }
+
+    /// Whether the request asks for a message that the archive has only just been given (V1.6).
+    /// Its answer waits for the disk, and should not delay other requests.
+    #[must_use]
+    pub fn awaits_commit(&self) -> bool {
+        matches!(self.id.0, Purpose::LiveStub(..))
+    }
 }
 
 /// The answer to a [`Fetch`].

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::Receiver;
+use std::sync::mpsc::{Receiver, Sender};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -143,12 +143,22 @@ impl Readers {
         Ok(Channel::open(connection, &self.folder, name)?.reporting_to(&self.findings))
     }
 
-    /// Answers the node's requests until it has ended. Each reader has a thread for this.
-    pub(crate) fn serve(&self, fetches: &Mutex<Receiver<Fetch>>, queue: &Queue) {
+    /// Answers the node's requests until it has ended. Each reader has a thread for this. Requests that
+    /// always wait for the disk go to `slow`.
+    pub(crate) fn serve(
+        &self,
+        fetches: &Mutex<Receiver<Fetch>>,
+        slow: &Sender<Fetch>,
+        queue: &Queue,
+    ) {
         loop {
             let Ok(fetch) = lock(fetches).recv() else {
                 return;
             };
+            if fetch.awaits_commit() {
+                let _ = slow.send(fetch); // That thread ends last.
+                continue;
+            }
             let fills_window = fetch.is_refill() || fetch.is_survey();
             queue.inbox.send(self.answer(fetch, queue));
             if fills_window {

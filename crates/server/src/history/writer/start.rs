@@ -157,11 +157,22 @@ pub(crate) fn start(
     spawn("history", SERVICE, move || run(storage.writer)).map_err(no_thread)?;
     if !settings.retentions.keeps_nothing() {
         let fetches = Arc::new(Mutex::new(storage.fetches));
+        let (slow, waiting) = std::sync::mpsc::channel();
+        let (readers, own_queue) = (storage.readers.clone(), queue.clone());
+        let answer_slow = move || {
+            for fetch in waiting {
+                own_queue.inbox.send(readers.answer(fetch, &own_queue));
+            }
+        };
+        spawn("stubs", SERVICE, answer_slow).map_err(no_thread)?;
         for _ in 0..READERS {
+            let slow = slow.clone();
             let (readers, fetches, queue) =
                 (storage.readers.clone(), fetches.clone(), queue.clone());
-            spawn("archive", SERVICE, move || readers.serve(&fetches, &queue))
-                .map_err(no_thread)?;
+            spawn("archive", SERVICE, move || {
+                readers.serve(&fetches, &slow, &queue)
+            })
+            .map_err(no_thread)?;
         }
         spawn("backlog", SERVICE, move || queue.watch()).map_err(no_thread)?;
     }

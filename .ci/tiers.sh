@@ -28,7 +28,7 @@ python_lints() {
     $venv/bin/mypy --strict mles-sansio/doc/clauses.py
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/{interoperable,peering}.py spec/vectors/models/entries.py
     $venv/bin/mypy --strict spec/examples/{first_client,client,client_entries,siphash,test_client}.py
-    (cd spec/vectors && ../../$venv/bin/mypy --strict --follow-imports=silent -m models.access -m models.private -m models.gcm -m models.chat_links -m models.snapshots -m models.receipts -m models.alerts -m port)
+    (cd spec/vectors && ../../$venv/bin/mypy --strict --follow-imports=silent -m models.access -m models.private -m models.gcm -m models.chat_links -m models.snapshots -m models.feeds -m models.receipts -m models.alerts -m port)
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/private.py spec/examples/test_private.py
     $venv/bin/mypy --strict tests/browsers/driver.py tests/bench/plain_http.py tests/bench/archive.py tests/bench/who.py tests/bench/feeds.py
     $venv/bin/mypy --strict tests/bench/{replica,sensors}.py tests/bench/page.py tests/bench/files.py tests/bench/chromium.py tests/simulator/tests/test_page.py

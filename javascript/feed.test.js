@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import test from 'node:test';
 
 import { feed } from './feed.js';
@@ -119,6 +120,27 @@ test('a feed resumes at the last message, or at the confirmation after the mark 
   assert.deepEqual(reconnect(11), [cursorOf(11), 10_000]);
   assert.deepEqual(w.log, ['history a', 'live', 'missed b', 'live', 'live c']);
 });
+
+const vectors = new URL('../spec/vectors/feeds.json', import.meta.url);
+
+for (const { id, input, expect } of JSON.parse(readFileSync(vectors, 'utf8'))) {
+  test(id, () => {
+    const w = world();
+    const [messages, cursors] = [[], []];
+    w.feed.addEventListener('message', ({ data }) => messages.push(data));
+    for (const frames of input.sessions) {
+      if (cursors.length > 0) {
+        w.close(1006);
+        w.wait();
+      }
+      const { entries: token, live: mark, cursor } = w.open();
+      assert.equal(cursor, cursors.at(-1) ?? undefined);
+      w.socket().get(...frames.map((frame) => ({ token, mark })[frame] ?? frame));
+      cursors.push(w.feed.cursor ?? null);
+    }
+    assert.deepEqual({ messages, cursors }, expect);
+  });
+}
 
 test('a stored cursor overrides last', () => {
   const w = world({ cursor: cursorOf(7) });

@@ -3,15 +3,29 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 
+import { PrivateClient } from '../../javascript/private.js';
+import { Sharing } from './sharing.js';
 import { EMPTY, SNAPSHOT_BYTES_MAX, merge, newsOf, parseSnapshot } from './snapshot.js';
 
 const vectors = new URL('../../spec/vectors/snapshots.json', import.meta.url);
 
 for (const { id, input, expect } of JSON.parse(readFileSync(vectors, 'utf8'))) {
-  test(id, () => {
-    const snapshot = parseSnapshot(JSON.stringify(input.snapshot)) ?? EMPTY;
-    assert.deepEqual(merge(input.state, snapshot), expect);
-    assert.deepEqual(merge(snapshot, input.state), expect);
+  test(id, async () => {
+    if ('secret' in input) {
+      const options = { name: 'me', isPersonal: true, WebSocket: class {} };
+      const client = new PrivateClient(`wss://example.org/#secret=${input.secret}`, options);
+      await client.ready;
+      assert.equal(client.channel, expect.channel);
+    } else if ('leave' in input) {
+      const sharing = new Sharing({ state: input.state });
+      sharing.leave({ channel: input.leave });
+      assert.deepEqual(sharing.state, expect);
+    } else {
+      const text = JSON.stringify(input.snapshot).padEnd(input.length ?? 0);
+      const snapshot = parseSnapshot(text) ?? EMPTY;
+      assert.deepEqual(merge(input.state, snapshot), expect);
+      assert.deepEqual(merge(snapshot, input.state), expect);
+    }
   });
 }
 

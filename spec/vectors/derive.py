@@ -20,6 +20,7 @@ from models.cases import expect_handshake, expect_merging, expect_paths  # noqa:
 from models.chat import expect_chat  # noqa: E402
 from models.chat_links import expect_link  # noqa: E402
 from models.entries import expect_entries, worked_session_faults  # noqa: E402
+from models.feeds import expect_feed  # noqa: E402
 from models.frames import expect_frame  # noqa: E402
 from models.headers import expect_announcement, expect_auth, expect_header, siphash24  # noqa: E402
 from models.history import expect_history  # noqa: E402
@@ -32,7 +33,7 @@ HERE = pathlib.Path(__file__).parent
 FILES = dict(headers=expect_header, auth=expect_auth, announcements=expect_announcement, history=expect_history,
              frames=expect_frame, handshakes=expect_handshake, merging=expect_merging, paths=expect_paths,
              chat=expect_chat, links=expect_link, entries=expect_entries, access=expect_access,
-             private=expect_private, snapshots=expect_snapshot, alerts=expect_alert)
+             private=expect_private, snapshots=expect_snapshot, alerts=expect_alert, feeds=expect_feed)
 
 
 def lines(values):
@@ -47,7 +48,7 @@ def written(trace):
 
 class Check:
     def __init__(self):
-        pages = ("client.md", "peering.md", "entries.md", "access.md", "private.md", "devices.md")
+        pages = ("client.md", "peering.md", "entries.md", "access.md", "private.md", "devices.md", "feeds.md")
         text = "".join((HERE.parent / name).read_text() for name in pages)
         self.clauses = set(re.findall(r"^\*\*([A-Z]\d+\.\d+)\*\*", text, re.M))
         self.schema = json.loads((HERE / "schema.json").read_text())

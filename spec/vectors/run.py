@@ -19,7 +19,8 @@ import time
 from typing import Any
 
 HERE = pathlib.Path(__file__).parent
-ALL = "headers auth announcements history chat links entries access private frames handshakes merging paths traces".split()
+ALL = ("headers auth announcements history chat links entries access private snapshots feeds "
+       "frames handshakes merging paths traces").split()
 sys.setrecursionlimit(20_000)
 
 

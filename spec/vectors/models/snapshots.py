@@ -1,10 +1,13 @@
-"""The merge of the state that paired devices share (devices.md, Y5.3 and Y5.4)."""
+"""The state that paired devices share (devices.md, Y5.1 to Y5.4)."""
 
 import json
 from typing import Any
 
+from .private import channel_of
+
 Json = dict[str, Any]
 
+BYTES_MAX = 256 * 1024
 LEFT_MAX = 500
 SERVERS_MAX = 8
 
@@ -34,14 +37,31 @@ def merge_joins(a: Json, b: Json) -> Json:
     return join
 
 
-def expect_snapshot(case: Json) -> Json:
-    state: Json = case["input"]["state"]
-    snapshot: Json = case["input"]["snapshot"]
-    if not is_valid(snapshot):
-        return state
+def merge(state: Json, snapshot: Json) -> Json:
     left = {name: max(it["left"].get(name, 0) for it in (state, snapshot)) for name in state["left"] | snapshot["left"]}
     ids = (state["joins"] | snapshot["joins"]).keys() - left.keys()
     return {
         "joins": {name: merge_joins(state["joins"].get(name, {}), snapshot["joins"].get(name, {})) for name in ids},
         "left": {name: left[name] for name in highest(left, LEFT_MAX)},
     }
+
+
+def leave(state: Json, channel: str) -> Json:
+    counters = list(state["left"].values())
+    for join in state["joins"].values():
+        counters += [counter for _, counter in join.get("read", {}).values()]
+        counters += [join[field][0] for field in join.keys() - {"channel", "secret", "read"}]
+    ids = [name for name, join in state["joins"].items() if join.get("channel") == channel]
+    return merge(state, {"joins": {}, "left": dict.fromkeys(ids, max(counters, default=0) + 1)})
+
+
+def expect_snapshot(case: Json) -> Json:
+    given = case["input"]
+    if "secret" in given:
+        return {"channel": "~" + channel_of(given["secret"])}
+    state: Json = given["state"]
+    if "leave" in given:
+        return leave(state, given["leave"])
+    if given.get("length", 0) > BYTES_MAX or not is_valid(given["snapshot"]):
+        return state
+    return merge(state, given["snapshot"])

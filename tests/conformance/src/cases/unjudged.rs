@@ -4,6 +4,8 @@ const CLOCKS: &str = "the tester cannot set the server's clock";
 
 const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no further channels and does not pair";
 
+const SNAPSHOTS: &str = "a client pairs only after its user has agreed (Y4.2), which the tester cannot do; run the test vectors in snapshots.json";
+
 /// Each clause that cannot be judged from outside, and the reason.
 pub const UNJUDGED: &[(&str, &str)] = &[
     (
@@ -149,10 +151,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Y3.6", PAIRING),
     ("Y4.1", PAIRING),
     ("Y4.3", PAIRING),
-    ("Y5.1", PAIRING),
-    ("Y5.2", PAIRING),
-    ("Y5.3", PAIRING),
-    ("Y5.4", PAIRING),
+    ("Y5.1", SNAPSHOTS),
+    ("Y5.2", SNAPSHOTS),
+    ("Y5.3", SNAPSHOTS),
+    ("Y5.4", SNAPSHOTS),
     ("Y5.5", PAIRING),
     ("A12.1", "the tester always gives a client its name"),
     ("A12.2", PAIRING),
@@ -163,7 +165,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ),
     (
         "Z3.3",
-        "a client for the tester joins one given channel, and opens no feed",
+        "a client for the tester joins one given channel, and opens no feed; run the test vectors in feeds.json",
     ),
     (
         "Z5.6",

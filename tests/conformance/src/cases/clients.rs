@@ -57,7 +57,7 @@ pub(super) fn cases() -> Vec<Case> {
             .title("a client connects again when its connection is lost"),
         case("X2.2/client-unavailable", again_after_503).title("a client connects again after 503"),
         case("X2.3/client-waits", waits)
-            .title("a client that is closed again and again waits longer and longer")
+            .title("a client makes at most ten attempts in ten seconds")
             .lasts(|_| Duration::from_secs(10)),
     ];
     for code in [1012, 4004, 4005, 4008] {

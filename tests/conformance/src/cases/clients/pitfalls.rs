@@ -46,9 +46,13 @@ pub(super) fn cases() -> Vec<Case> {
         case("X2.2/client-failed-attempt", failed_attempt)
             .title("a client connects again after a failed attempt")
             .lasts(briefly),
+        case("X2.3/client-growing-delay", growing_delay)
+            .title("a client waits longer after failed attempts")
+            .lasts(|_| Duration::from_secs(10)),
         case("X2.3/client-short-sessions", short_sessions)
-            .title("a client does not reset its delay after a session that was closed at once")
-            .should()
+            .title(
+                "a session that is refused at once counts towards the ten attempts in ten seconds",
+            )
             .lasts(|_| Duration::from_secs(10)),
     ]
 }
@@ -189,6 +193,31 @@ fn failed_attempt(client: &mut ClientTest) -> Judged {
     client.member()?.vanish();
     drop(client.connection(AGAIN)?);
     client.joiner(AGAIN).map(drop)
+}
+
+/// X2.3 prescribes neither a factor nor a maximum, and jitter can shorten any delay. One delay
+/// that is clearly longer than an earlier delay is therefore enough.
+fn growing_delay(client: &mut ClientTest) -> Judged {
+    const ATTEMPTS: usize = 6;
+    /// A smaller difference could be an error of measurement.
+    const GROWTH_MIN: f32 = 1.2;
+    close(client.member()?, 1012)?;
+    let closed_at = Instant::now();
+    let mut failed_at = client.connection(AGAIN).map_err(Stop::on_the_way)?.at;
+    let mut shortest = failed_at - closed_at;
+    let mut delays = vec![shortest];
+    while delays.len() < ATTEMPTS {
+        let Some(attempt) = client.process.accept(shortest.mul_f32(GROWTH_MIN))? else {
+            return Ok(());
+        };
+        let delay = attempt.at - failed_at;
+        delays.push(delay);
+        (shortest, failed_at) = (shortest.min(delay), attempt.at);
+    }
+    Err(Stop::fail(
+        "a delay that grows with each failed attempt",
+        format!("the delays {delays:.1?}"),
+    ))
 }
 
 fn short_sessions(client: &mut ClientTest) -> Judged {

@@ -38,6 +38,10 @@ fn envelopes() -> Vec<Mutant> {
             rewrites(|envelope, _| envelope["ts"] = json!(number(envelope, "ts") / 1000))
         })
         .noticed_by("E1.4"),
+        mutant("leaves a control character in a uid unescaped", || {
+            replaces(Down, r"\u001f", "\u{1f}")
+        })
+        .noticed_by("E1.4/any-uid"),
         mutant("writes a space in its envelopes", || {
             on(Down, Opcode::TEXT, |frame, _| {
                 if split(frame).is_some() {

@@ -11,6 +11,13 @@ pub(super) fn mutants() -> Vec<Mutant> {
             })
         })
         .noticed_by("X2.4/client-too-large"),
+        restarted("always waits 3 s", "while :; do RIGHT; sleep 3; done")
+            .noticed_by("X2.3/client-growing-delay"),
+        restarted(
+            "resets its delay after each upgrade",
+            "while :; do RIGHT; sleep 0.2; done",
+        )
+        .noticed_by("X2.3/client-short-sessions"),
         run_wrong(
             "verifies no certificate",
             "MLES_CA=PROXY_CERTIFICATE; RIGHT",
@@ -90,6 +97,18 @@ pub(super) fn mutants() -> Vec<Mutant> {
         })
         .noticed_by("E4.2/client-late-answer"),
     ]
+}
+
+/// A client that exits at each close frame, so that the command decides when it reconnects.
+fn restarted(what: &'static str, command: &'static str) -> Mutant {
+    Mutant {
+        hooks: || {
+            on(Down, Opcode::CLOSE, |frame, _| {
+                *frame = Frame::close(4000, "")
+            })
+        },
+        ..run_wrong(what, command)
+    }
 }
 
 fn reads_at_most(mut room: usize) -> Hooks {

@@ -111,8 +111,8 @@ impl Message {
     /// The text is what follows the number, or else the number.
     pub(crate) fn of(payload: &[u8]) -> Option<Self> {
         let number = crate::ledger::number_in(payload)?;
-        let whole = String::from_utf8_lossy(payload.trim_ascii_end());
-        let text = shorten(whole.split_once(' ').map_or(&*whole, |(_, text)| text));
+        let whole = payload.utf8_chunks().next()?.valid().trim_ascii_end();
+        let text = shorten(whole.split_once(' ').map_or(whole, |(_, text)| text));
         Some(Self { number, text })
     }
 }

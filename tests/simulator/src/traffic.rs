@@ -30,6 +30,7 @@ struct Session {
 struct Message {
     channel: usize,
     payload: Vec<u8>,
+    is_binary: bool,
     /// A client repeats a message that is not confirmed, and a server may accept each copy.
     submissions: Vec<Submission>,
     /// The processes that have passed it on.
@@ -78,15 +79,17 @@ impl Traffic {
         self.sessions.insert(session, new);
     }
 
-    pub(crate) fn server_reads(&mut self, session: usize, frame: &[u8], at: Time) {
+    pub(crate) fn server_reads(&mut self, session: usize, frame: &Frame, at: Time) {
         let Some(sender) = self.sessions.get_mut(&session) else {
             return;
         };
         if sender.header.is_null() {
-            sender.header = serde_json::from_slice(frame).expect("our client sends a valid header");
-        } else if let Some(number) = number_in(frame) {
+            sender.header =
+                serde_json::from_slice(&frame.payload).expect("our client sends a valid header");
+        } else if let Some(number) = number_in(&frame.payload) {
             let message = self.messages.entry(number).or_default();
-            (message.channel, message.payload) = (sender.channel, frame.to_vec());
+            (message.channel, message.payload) = (sender.channel, frame.payload.to_vec());
+            message.is_binary = frame.kind == Kind::Binary;
             message.submissions.push(Submission { session, at });
         }
     }
@@ -126,10 +129,6 @@ impl Traffic {
                 format!("Member {member} got m{number} {what}. Its session got {got}."),
             ))
         };
-        // All simulated messages are text.
-        if frame.kind != Kind::Text {
-            return violates("a message keeps its type (M1.1)", "as a binary frame");
-        }
         let Some(message) = self
             .messages
             .get_mut(&number)
@@ -140,6 +139,13 @@ impl Traffic {
                 "in a form that nobody has sent there",
             );
         };
+        if message.is_binary != (frame.kind == Kind::Binary) {
+            let what = match frame.kind {
+                Kind::Text => "as a text frame",
+                Kind::Binary => "as a binary frame",
+            };
+            return violates("a message keeps its type (M1.1)", what);
+        }
         message
             .ids
             .extend(envelope.map(|envelope| envelope["at"].to_string()));

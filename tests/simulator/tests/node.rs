@@ -207,6 +207,18 @@ fn each_property_notices_its_bug() {
         ),
         (
             "links",
+            "entry.kind, entry.payload,",
+            r#""text" if entry.payload.isascii() else "binary", entry.payload,"#,
+            "as a text frame",
+        ),
+        (
+            "links",
+            "entry.kind, entry.payload,",
+            r#"entry.kind, entry.payload.decode(errors="replace").encode(),"#,
+            "keeps its channel and payload (M1.1)",
+        ),
+        (
+            "links",
             "uid + channel + ",
             "channel + uid + ",
             "(O1.11, F1.4)",

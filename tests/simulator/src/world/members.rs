@@ -105,12 +105,19 @@ impl World<'_> {
                 Some((member.reader, member.runs)),
             );
             member.unreported.push(Some(message));
-            self.step_client(
-                index,
-                ClientEvent::Send {
-                    frame: Frame::text([payload(message, size), text.into()].concat()),
-                },
-            );
+            let frame = self.frame_of(message, [payload(message, size), text.into()].concat());
+            self.step_client(index, ClientEvent::Send { frame });
+        }
+    }
+
+    /// In a random run with a port, half of the messages are binary. Some of those are valid UTF-8, so a port cannot
+    /// infer the type from the payload.
+    fn frame_of(&self, message: usize, payload: Vec<u8>) -> Frame {
+        let uses_binary = self.setup.port.is_some() && self.setup.stage.is_none();
+        match message % 4 {
+            1 if uses_binary => Frame::binary(payload),
+            3 if uses_binary => Frame::binary([&payload[..], b"\xff\0\x80"].concat()),
+            _ => Frame::text(payload),
         }
     }
 

@@ -347,7 +347,7 @@ impl World<'_> {
             .as_mut()
             .filter(|_| self.open_pipes.contains(&pipe))
         {
-            traffic.server_reads(pipe / 2, &frame.payload, self.clock.now());
+            traffic.server_reads(pipe / 2, &frame, self.clock.now());
         }
         let conn = ConnId(pipe as u64);
         self.input(index, NodeEvent::Frame { conn, frame });

@@ -300,7 +300,8 @@ impl Reader {
         if len > self.message.capacity() {
             let doubled = (self.message.capacity() * 2).max(FIRST_CAPACITY).max(len);
             let end = to_come.and_then(|n| usize::try_from(n).ok()?.checked_add(len));
-            let capacity = end.map_or(doubled, |end| doubled.min(end));
+            // The capacity counts in a budget that may have room for only two of the largest messages (M4.6).
+            let capacity = doubled.min(end.unwrap_or(self.max_message.max(len)));
             self.message.reserve_exact(capacity - self.message.len());
         }
         self.message.extend_from_slice(data);

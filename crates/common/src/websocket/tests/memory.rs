@@ -65,6 +65,15 @@ fn a_message_holds_hardly_more_than_its_length() {
     }
 }
 
+/// M4.6
+#[test]
+fn a_fragmented_message_holds_at_most_the_size_limit() {
+    let mut reader = Reader::new(1000);
+    reader.read(&mut masked(0x02, &[1; 900]));
+    reader.read(&mut masked(0x00, &[1; 99]));
+    assert_eq!(reader.buffered(), 1000);
+}
+
 #[test]
 fn empty_fragments_cost_nothing() {
     let mut reader = Reader::new(0);

@@ -34,6 +34,8 @@ pub struct ServerTest {
     connections_most: usize,
     /// Whether other cases run at the same time.
     is_shared: bool,
+    /// Whether the case may displace the histories of other channels.
+    is_disruptive: bool,
 }
 
 impl ServerTest {
@@ -46,6 +48,7 @@ impl ServerTest {
             connections: Arc::new(()),
             connections_most: case.connections,
             is_shared: case.isolation == Isolation::Any,
+            is_disruptive: case.isolation == Isolation::Disruptive,
         }
     }
 

@@ -65,6 +65,15 @@ impl Report {
                 format!("listed as known to fail, but passed: {passing}"),
             ));
         }
+        let may_be_eviction = |verdict: &Verdict| {
+            const FILL_A_HISTORY: [&str; 6] = ["M3.5", "M3.6", "M3.10", "L2.7", "L3.4", "L3.6"];
+            verdict.status() == Status::Fail && FILL_A_HISTORY.contains(&verdict.case.clause_id())
+        };
+        if self.verdicts.iter().any(may_be_eviction) && !self.command.contains("--set history-") {
+            let advice = "a case with a full history has failed: if the server has a lower limit \
+                (as mles has with --memory), declare it, as in --set history-bytes=32MiB";
+            lines.push((Status::Skip, advice.to_owned()));
+        }
         // A server that dials has no case of this verdict.
         if self.originals().next().is_some() {
             let meaning = "it does what the published description of Mles v2 requires";

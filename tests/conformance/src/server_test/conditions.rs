@@ -66,6 +66,16 @@ impl ServerTest {
             .min(limits.history_bytes / share)
     }
 
+    /// Skips the case if the server may evict so many bytes of large entries from the newest
+    /// channel, because earlier cases have filled the other histories (M3.7, step 1).
+    pub(crate) fn keeps_bulk(&self, bytes: u64) -> Judged {
+        let why = "the case needs more than an eighth of history-bytes for one channel (M3.7)";
+        skip_if(
+            !self.is_disruptive && bytes > self.limits().history_bytes / 8,
+            why,
+        )
+    }
+
     /// Goes on only if a channel's history keeps so many small messages, and so many bytes.
     pub fn keeps(&self, messages: u64, bytes: u64) -> Judged {
         // What an entry costs besides (M3.5).

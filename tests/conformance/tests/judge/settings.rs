@@ -48,6 +48,19 @@ fn a_user_can_deny_that_a_slow_server_has_a_send_rate() {
         .lacks(ADVICE);
 }
 
+#[test]
+fn a_small_history_is_named_as_a_cause_and_can_be_declared() {
+    let limits = ["--history-bytes=16MiB"];
+    let server = Launch::new(&STD).args(&limits).start();
+    let tester = Tester::of(server.address());
+    let cases = "--only M1.2 --only M3.5/payload-and-64";
+    tester.run(cases).exits(1).has("--set history-bytes=");
+    tester
+        .run(&format!("{cases} --set history-bytes=16MiB"))
+        .exits(0)
+        .has("an eighth of history-bytes");
+}
+
 fn website(files: &TempDir) -> String {
     files.file("index.html", "Welcome");
     files.file("404.html", "Not here");
@@ -65,7 +78,7 @@ fn a_website_or_another_api_fails_no_case() {
 }
 
 /// The tester names the send rate of this configuration, keeps to it, and passes both servers
-/// in all cases without the rate.
+/// in all cases without the rate. The setting `memory` lowers the size of the history.
 fn passes_without_its_rate(config: &str, options: &str) {
     let _turn = turn();
     for binary in [SMOL, STD] {
@@ -89,7 +102,7 @@ fn passes_without_its_rate(config: &str, options: &str) {
         let (_server, tester) = start(ADVICE);
         is_right(
             &tester,
-            "--key-file key --peer-key-file peer-key",
+            "--key-file key --peer-key-file peer-key --set history-bytes=32MiB",
             "",
             "✓ complete",
         );

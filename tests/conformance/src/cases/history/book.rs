@@ -57,6 +57,7 @@ pub(super) fn bound(test: &ServerTest) -> Judged<u64> {
     test.replays_have_time(bound)?;
     let why = "the bound of all channels is less than twice that of one";
     skip_if(limits.history_bytes < 2 * bound, why)?;
+    test.keeps_bulk(bound)?;
     let why = "so few messages of the largest size do not fill a history";
     skip_if(longest(test) * (limits.limit - 6) < bound, why)?;
     Ok(bound)

@@ -396,6 +396,7 @@ pub(super) fn history(test: &ServerTest) -> Judged<u64> {
     );
     let keeps_less = usable < LEAST || limits.limit < 2 * usable / load(test);
     skip_if(keeps_less, why)?;
+    test.keeps_bulk(usable)?;
     test.replays_have_time(usable)?;
     Ok(usable)
 }

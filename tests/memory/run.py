@@ -126,7 +126,7 @@ def state(reader: ssl.SSLSocket) -> str:
     if start in (b"HTTP/1.1 503", b"HTTP/1.1 404"):
         return f"with {start[-3:].decode()}"
     if start.startswith((b"HTTP/1.1 4", b"\x88")):
-        return "invalid"
+        return f"invalid: {start!r}"
     return "served" if start else "waiting or closed"
 
 
@@ -146,7 +146,7 @@ def measure(program: Path, folder: Path, memory: int, threads: int, seconds: int
             time.sleep(seconds)
             delay = max(delay, load.check_quiet_channel())
             load.counts.update(f"readers {state(reader)}" for reader in stalled)
-        assert not load.counts["readers invalid"], load.counts
+        assert not any("invalid" in kind for kind in load.counts), load.counts
         assert load.counts["readers served"] > READERS // 3, load.counts
         assert delay < 15, f"the quiet channel has waited for {delay:.0f} s"
         list(uploads)

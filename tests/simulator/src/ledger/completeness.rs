@@ -183,7 +183,12 @@ impl Ledger<'_> {
             .steps
             .iter()
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        let has_vague_position = (clock_faults.count() > 1 && reader.has_wrong_date
+        let has_second_fault = clock_faults.count() > 1;
+        // Exception 4: a server that trusts a wrong clock corrects right dates when that error returns.
+        if setup.key == Key::Guest && self.may_trust_wrong_clock && has_second_fault {
+            return false;
+        }
+        let has_vague_position = (has_second_fault && reader.has_wrong_date
             || self.may_trust_wrong_clock)
             && !self.is_auditor(reader);
         match setup.kind {

@@ -36,6 +36,9 @@ pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
     }
     // A damaged archive must not cost the window.
     let newest = latest_archived(connection, i64::MAX).unwrap_or(0);
+    // A loss can be the only trace of a wrong date. Older files lack the table.
+    let lost = super::number(connection, "SELECT max(ts) FROM lost WHERE ts > 0").unwrap_or(0);
+    let newest = newest.max(lost as u64);
     Ok(history::Input::RestoreTime { trusted, newest }.into())
 }
 

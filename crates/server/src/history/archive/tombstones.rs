@@ -9,18 +9,17 @@ use rusqlite::{Connection, params};
 
 use super::read::channel_id;
 use crate::history::checksum;
-use crate::history::database::Trouble;
+use crate::history::database::{Trouble, deletions};
 use crate::history::queue::Stored;
 
 /// Adds the deletions of earlier programs, and those from before a channel was kept.
 pub(super) fn adopt_log(connection: &Connection, retentions: &Retentions) -> Result<(), Trouble> {
     let mut select = connection.prepare(
-        "SELECT record FROM deletion AS log WHERE NOT ifnull((SELECT low <= log.low FROM tombstone \
+        "SELECT channel, server, low, high, record FROM deletion AS log \
+         WHERE NOT ifnull((SELECT low <= log.low FROM tombstone \
          WHERE channel = log.channel AND server = log.server AND high >= log.high ORDER BY high LIMIT 1), 0)",
     )?;
-    let records = select.query_map([], |row| {
-        Ok(row.get_ref(0)?.as_str().ok().and_then(Deletion::parse))
-    })?;
+    let records = select.query_map([], |row| Ok(deletions::parse(checksum::values(row)?)))?;
     let deletions: Vec<Deletion> = records
         .filter_map(Result::transpose)
         .collect::<Result<_, _>>()?;

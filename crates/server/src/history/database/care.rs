@@ -29,19 +29,9 @@ impl Database {
         self.tidy()
     }
 
-    /// Gives the archive the payloads that it has left out, as far as the window's table still has them. The backlog
-    /// must be empty. Returns false if the disk still has too little space.
-    pub(crate) fn restore_payloads(&mut self) -> Result<bool, Trouble> {
-        if let Some(archive) = &self.archive
-            && !archive.files.has_space().unwrap_or(false)
-        {
-            return Ok(false);
-        }
-        self.begin(&[])?;
-        self.fill_holes(&[])?;
-        self.commit()?;
-        self.tidy()?;
-        Ok(true)
+    pub(crate) fn has_space_for_payloads(&self) -> bool {
+        let archive = self.archive.as_ref();
+        archive.is_some_and(|archive| archive.files.has_space().unwrap_or(false))
     }
 
     /// Makes these payloads' rows agree with the files. Returns the number of newly lost payloads.

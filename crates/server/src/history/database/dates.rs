@@ -6,6 +6,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::Trouble;
 use crate::history::archive;
+use crate::history::recorder::HOUR;
 
 /// Earlier programs ignore the table. It has one row.
 const TABLE: &str = "CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER)";
@@ -38,7 +39,12 @@ pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
     let newest = latest_archived(connection, i64::MAX).unwrap_or(0);
     // A loss can be the only trace of a wrong date. Older files lack the table.
     let lost = super::number(connection, "SELECT max(ts) FROM lost WHERE ts > 0").unwrap_or(0);
-    let newest = newest.max(lost as u64);
+    let is_suspect = trusted.is_some_and(|time| lost as u64 > time.date + HOUR);
+    let newest = if is_suspect {
+        newest.max(lost as u64)
+    } else {
+        newest
+    };
     Ok(history::Input::RestoreTime { trusted, newest }.into())
 }
 

@@ -130,15 +130,16 @@ impl Writer {
         Ok(())
     }
 
+    /// When space has returned, the next commit takes the omitted payloads from the window's table.
     fn restore_payloads(&mut self, now: Instant) -> Result<(), Trouble> {
         if self.care.next_restore.is_none_or(|at| now < at) {
             return Ok(());
         }
         self.care.next_restore = Some(now + RESTORE_INTERVAL);
-        if self.queue.is_saved() && opened(&mut self.database)?.restore_payloads()? {
-            (self.care.next_restore, self.care.has_changed) = (None, true);
-            self.policy.committed(self.queue.machine.now());
-            self.report_omissions(false);
+        if opened(&mut self.database)?.has_space_for_payloads() {
+            self.care.next_restore = None;
+            self.missed_kept.get_or_insert_default();
+            drop(self.queue.commit(None));
         }
         Ok(())
     }

@@ -159,6 +159,15 @@ impl Ledger<'_> {
                 && !self.is_single()
                 && !self.keeps_all(setup.server, setup.channel)
                 && reader.gaps.iter().all(|gap| gap.place == 0);
+        // Exception 3: the id of a late message does not show that the reader has a newer one, which is evicted now.
+        let follows_late_message = reader.gaps.first().is_some_and(|gap| {
+            let mut dates = reader.deliveries[..gap.place]
+                .iter()
+                .map(|delivery| delivery.date);
+            dates.next_back() < dates.max()
+        });
+        let may_forget =
+            may_forget || may_evict && setup.kind == Kind::Poller && follows_late_message;
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
@@ -178,6 +187,13 @@ impl Ledger<'_> {
         if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
             return false;
         }
+        // Exception 4: by its date, the message had expired before it was sent.
+        if self.may_trust_wrong_clock
+            && self.setup.servers[setup.server].keep[message.channel] == "1h"
+            && copy.date + HOUR < EPOCH + copy.at()
+        {
+            return false;
+        }
         let began = reader.first_caught_up.unwrap_or_default();
         let clock_faults = self
             .steps
@@ -185,7 +201,11 @@ impl Ledger<'_> {
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
         let has_second_fault = clock_faults.count() > 1;
         // Exception 4: a server that trusts a wrong clock corrects right dates when that error returns.
-        if setup.key == Key::Guest && self.may_trust_wrong_clock && has_second_fault {
+        if setup.key == Key::Guest
+            && self.may_trust_wrong_clock
+            && has_second_fault
+            && Some(copy.at()) < self.audit_at
+        {
             return false;
         }
         let has_vague_position = (has_second_fault && reader.has_wrong_date

@@ -73,7 +73,7 @@ impl Check {
             .min(THREADS_MAX.into());
         let requests = self.explicit("filelimit").unwrap_or(capped(
             "filelimit",
-            (scale / 2).max(REQUESTS_MIN.min(scale * 2 / 3)),
+            (scale / 2).max(REQUESTS_MIN.min(scale - SCALE_MIN / MIB)),
         ));
         let open_files = getrlimit(Resource::Nofile).maximum;
         let sessions = descriptors(open_files, open_files, None, requests as u32).max_sessions;

@@ -220,7 +220,8 @@ impl Feed {
         let has_gap = is_cut || is_incomplete || has_lost; // Z3.2
         let resumed = match start {
             Start::AtTime(cursor) => (!is_misdated).then_some((cursor, None)),
-            Start::After(cursor, place) => (is_cut || has_lost).then_some((cursor, Some(place))),
+            Start::After(cursor, place) => (is_cut || has_lost || may_have_expired(cx, cursor))
+                .then_some((cursor, Some(place))),
             Start::Anywhere => None,
         };
         // Z3.4
@@ -305,6 +306,13 @@ impl Feed {
             || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
             || forgotten.earlier.as_ref().is_some_and(may_lack_earlier)
     }
+}
+
+/// Whether an earlier run may have removed expired messages after a cursor. Only the archive has a record of those.
+fn may_have_expired(cx: &Context, cursor: Cursor) -> bool {
+    let mut rules = cx.retentions.iter().flat_map(|rules| rules.iter());
+    cursor.ts() < cx.wall_clock.started
+        && rules.any(|(_, keep)| cursor.ts() < keep.expired_before(cx.now.unix))
 }
 
 /// A feed without a message after the loss of V2.5 would otherwise be told of that loss again at each reconnect.

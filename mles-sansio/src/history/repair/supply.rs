@@ -62,6 +62,7 @@ pub(super) fn supply<R: Rows>(
         }
         holes.extend(doubts.skips_before(asked)?);
     }
+    holes.extend(unsettled_holes(&doubts, peer)?);
     fit_holes(&mut holes, &mut span, LIST_MAX);
     messages.retain(|message| span.contains(message.record.id()));
     deleted.retain(|tombstone| {
@@ -93,6 +94,35 @@ pub(super) fn supply<R: Rows>(
         deleted,
         holes,
     })
+}
+
+/// A hole that ends at one of the peer's rows stands for every number that those rows skip before it. It has to stay
+/// if this archive doubts such a number, and no other hole marks that place (V9.6).
+fn unsettled_holes<R: Rows>(
+    doubts: &Doubts<'_, R>,
+    peer: &Inventory,
+) -> Result<Vec<Position>, R::Error> {
+    let mut vague = peer
+        .holes
+        .iter()
+        .filter(|end| covers(&peer.have, end.id.into()))
+        .peekable();
+    let mut unsettled = Vec::new();
+    for range in peer.have.iter().filter(|range| range.low > 1) {
+        let skipped = EntryId {
+            number: range.low - 1,
+            ..range.first()
+        };
+        while vague.next_if(|end| end.id <= skipped).is_some() {}
+        if let Some(&&end) = vague.peek()
+            && end.id.server == skipped.server
+            && !doubts.ends.contains_key(&skipped)
+            && doubts.contains(Position::new(end.ts, skipped))?
+        {
+            unsettled.push(end);
+        }
+    }
+    Ok(unsettled)
 }
 
 pub(super) fn newest_time<R: Rows>(rows: &R) -> Result<Option<u64>, R::Error> {

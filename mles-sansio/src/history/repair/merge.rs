@@ -95,7 +95,7 @@ impl Copies {
             Doubts::read(rows, span)?,
             if merge.is_empty() { wanted.start } else { 0 },
         );
-        for end in supply.holes.into_iter().filter(|end| end.ts >= start) {
+        for mut end in supply.holes.into_iter().filter(|end| end.ts >= start) {
             // Another peer may have filled a hole since the question.
             let was_asked = self.asked.iter().any(|asked| asked.id == end.id);
             let is_known =
@@ -104,6 +104,13 @@ impl Copies {
             let is_void = end.id > span.last && rows.tombstone_of(end.id)?.is_some();
             if is_known || is_void || !doubts.contains(end)? {
                 continue;
+            }
+            // The peer may not know the time of a skipped number.
+            if let Some(next) = rows
+                .at_or_after(end.id)?
+                .filter(|next| next.id > end.id && next.ts < end.ts)
+            {
+                end.ts = next.ts.saturating_sub(1);
             }
             let follows = |message: &Archived| {
                 message.record.id().server == end.id.server && message.record.seq > end.id.number

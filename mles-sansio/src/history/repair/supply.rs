@@ -96,8 +96,8 @@ pub(super) fn supply<R: Rows>(
     })
 }
 
-/// A hole that ends at one of the peer's rows stands for every number that those rows skip before it. It has to stay
-/// if this archive doubts such a number, and no other hole marks that place (V9.6).
+/// A hole that ends at one of the peer's rows stands for every number that those rows skip before it. Those of the
+/// numbers that may be within a hole of this archive take its place (V9.6).
 fn unsettled_holes<R: Rows>(
     doubts: &Doubts<'_, R>,
     peer: &Inventory,
@@ -117,9 +117,9 @@ fn unsettled_holes<R: Rows>(
         if let Some(&&end) = vague.peek()
             && end.id.server == skipped.server
             && !doubts.ends.contains_key(&skipped)
-            && doubts.contains(Position::new(end.ts, skipped))?
+            && doubts.contains(Position::new(u64::MAX, skipped))?
         {
-            unsettled.push(end);
+            unsettled.push(Position::new(end.ts, skipped));
         }
     }
     Ok(unsettled)

@@ -230,6 +230,10 @@ impl Ledger<'_> {
                     .deliveries
                     .iter()
                     .filter(|passed| passed.date >= copy.date && passed.at <= reader.connection.1);
+                // A copy from repair has no receipt.
+                let follows_copy = resumed_after.clone().any(|passed| {
+                    passed.server == setup.server && arrival.is_none_or(|at| at >= passed.at)
+                });
                 let mut passed = resumed_after
                     .flat_map(|passed| &self.messages[passed.message].copies)
                     .flat_map(|passed| &passed.receipts);
@@ -240,6 +244,7 @@ impl Ledger<'_> {
                 });
                 // After a gap, a feed without messages gets the current time as its cursor.
                 let is_late = is_late
+                    || follows_copy
                     || setup.kind.is_feed()
                         && reader.gaps.iter().any(|gap| {
                             copy.date <= EPOCH + gap.at + self.setup.servers[setup.server].skew

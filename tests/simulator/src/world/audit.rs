@@ -111,6 +111,12 @@ impl World<'_> {
         self.await_repairs();
         self.activity = 0;
         self.run_for(30 * SECOND);
+        // Two trees may merge minutes after the last fault, and then probe their peers again (G1.10).
+        if self.activity > IDLE_ACTIVITY * servers as u64 {
+            self.run_for(60 * SECOND);
+            self.activity = 0;
+            self.run_for(30 * SECOND);
+        }
         if self.activity > IDLE_ACTIVITY * servers as u64 {
             return Err(Violation::new(
                 "the network becomes quiet",

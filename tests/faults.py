@@ -300,7 +300,8 @@ def simulate(program: Path, fault: int) -> str | None:
         environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "TMPDIR": disks}
         command = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh", str(program), "--seeds", SEEDS]
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    if said := re.search(r"Seed \d+ violates: [^.]*|panicked at (mles-sansio|crates)\S+", done.stdout + done.stderr):
+    violation = r"Seed \d+ violates: [^.]*|Violated: .*|panicked at (mles-sansio|crates)\S+"
+    if said := re.search(violation, done.stdout + done.stderr):
         return said[0]
     if "runs failed" not in done.stdout:
         print(f"the simulator has ended early, with status {done.returncode}: {done.stderr}", flush=True)

@@ -101,7 +101,7 @@ impl Platform for Threads {
         clock.advance_to(clock.now() + timeout.min(MILLISECOND));
         self.run_node();
         for step in 0..timeout.max(2 * MILLISECOND) / self.machine.disk_latency() {
-            assert!(step < 100_000, "the writer never rests");
+            assert!(step < 100_000, "Violated: the writer never rests");
             let Some(due) = self
                 .writer_due()
                 .filter(|due| *due <= clock.now() + 2 * MILLISECOND)

@@ -51,7 +51,7 @@ impl World<'_> {
             let is_stub = |id| rows.get(&id).is_some_and(|row| !row.has_payload);
             assert!(
                 !self.ledger.ids_of(message).all(is_stub),
-                "m{message} is reported as stored without its payload"
+                "Violated: m{message} is reported as stored without its payload"
             );
         }
     }

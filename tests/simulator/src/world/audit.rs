@@ -29,6 +29,7 @@ impl World<'_> {
         } else {
             65 * SECOND
         });
+        self.await_suspended_probes();
         // Exception 4: dates that are far ahead stay on their server until the clock is confirmed.
         let unaided = match self.ledger.may_trust_wrong_clock {
             true => Ok(()),
@@ -111,12 +112,6 @@ impl World<'_> {
         self.await_repairs();
         self.activity = 0;
         self.run_for(30 * SECOND);
-        // Two trees may merge minutes after the last fault, and then probe their peers again (G1.10).
-        if self.activity > IDLE_ACTIVITY * servers as u64 {
-            self.run_for(60 * SECOND);
-            self.activity = 0;
-            self.run_for(30 * SECOND);
-        }
         if self.activity > IDLE_ACTIVITY * servers as u64 {
             return Err(Violation::new(
                 "the network becomes quiet",
@@ -155,6 +150,20 @@ impl World<'_> {
         {
             assert!(self.now() < deadline, "a repair stays incomplete");
             self.run_for(30 * SECOND);
+        }
+    }
+
+    /// Two trees merge only when a probe is due, and G1.10 suspends probes for up to 375 s.
+    fn await_suspended_probes(&mut self) {
+        let count_links = |node: &Node| node.links().count();
+        let links = Vec::from_iter(
+            self.processes
+                .iter()
+                .filter_map(|process| process.inspect(count_links)),
+        );
+        if links.len() == self.servers.len() && links.iter().sum::<usize>() < 2 * (links.len() - 1)
+        {
+            self.run_for(375 * SECOND);
         }
     }
 

@@ -63,7 +63,7 @@ impl KeyText<'_> {
         for lines in &mut keys {
             // A rate belongs to the key, even if it stands in an expired line (A8.1).
             let rate = lines_of(lines[0].key.clone()).find_map(|rule| rule.rate);
-            let key = new_key()?;
+            let key = self.distinct_key()?;
             for rule in lines {
                 (rule.key, rule.rate, rule.end) = (key.clone(), rate, end.or(rule.end));
             }
@@ -75,6 +75,22 @@ impl KeyText<'_> {
             keys,
             was_revoked,
         })
+    }
+
+    /// A file has an error if one of its keys ends with another. A random key often ends with a very short one.
+    fn distinct_key(&self) -> Result<Option<Key>, String> {
+        for _ in 0..1000 {
+            let key = new_key()?;
+            let bytes = key.as_ref().map_or(&[][..], Key::as_bytes);
+            let mut others = self
+                .rules()
+                .filter_map(|rule| rule.key.as_ref())
+                .chain(self.shared);
+            if !others.any(|other| bytes.ends_with(other.as_bytes())) {
+                return Ok(key);
+            }
+        }
+        Err("every new key ends with one of its keys: delete the shortest keys".to_owned())
     }
 }
 

@@ -116,6 +116,13 @@ fn each_replaced_key_keeps_its_own_permissions_and_rate() {
 }
 
 #[test]
+fn a_new_key_does_not_end_with_a_short_old_key() {
+    let before = String::from_iter(('a'..='z').map(|key| format!("bob {key} read a\n")));
+    let replaced = key_text(&before).replace("bob", None, None, FEBRUARY);
+    assert_eq!(KeyList::parse(&replaced.unwrap().content, None).err(), None);
+}
+
+#[test]
 fn an_expired_key_is_replaced_only_with_a_new_date() {
     let expired = key_text("bob k read a 2020-01-01");
     assert!(expired.replace("bob", None, None, FEBRUARY).is_err());

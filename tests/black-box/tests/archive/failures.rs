@@ -218,7 +218,7 @@ fn earlier_files_migrate(binary: &Binary) {
     let with_sent: &[u8] = include_bytes!("../../../released/69dd6eaa/files/history.db");
     for sample in [version_1, with_sent] {
         let site = Site::new(binary);
-        fs::write(&site.file, sample).unwrap();
+        let _ = site.folder.recent_history("history.db", sample);
         let run = |options: &[&str]| {
             let args = [&["history", site.file.to_str().unwrap()], options].concat();
             black_box::Tool::start(binary, &args, &[]).wait().stdout

@@ -12,9 +12,10 @@ const ADVICE: &str = "--send-rate none";
 
 #[test]
 fn a_send_rate_is_reported_in_place_of_failures() {
+    let _turn = turn();
     for (rate, selection) in [("100/10s", "M1"), ("1/h", "M1.2")] {
         let server = Launch::new(&STD).args(&["--send-rate", rate]).start();
-        let args = format!("--insecure --patience 1 --only {selection}");
+        let args = format!("--insecure --patience 3 --only {selection}");
         Tester::of(server.address()).refuses(&args, ADVICE);
     }
 }

@@ -38,6 +38,13 @@ fn choosing() -> Vec<Mutant> {
         )
         .noticed_by("U1.2"),
         run_wrong("begins anew all the time", RESTARTS).noticed_by("U1.3"),
+        // No link opens and the list is long, so each wait is the one between two peers.
+        // A restart would be too slow on a busy machine.
+        Mutant {
+            command: r#"MLES_PEER=$(seq -s, -f "$MLES_PEER/%g" 12); export MLES_PEER; RIGHT"#,
+            ..mutant("never doubles its backoff", || link::loses(Down, |_| true))
+        }
+        .noticed_by("U1.3/lost-soon U1.3/doubles-with-each-pass"),
         run_wrong("begins anew once", "(RIGHT) & sleep 2; kill $!; RIGHT").noticed_by("U1.4"),
 run_wrong("reads its peers only once", r#"MLES_PEER=$(cat "$MLES_PEERS_FILE"); unset MLES_PEERS_FILE; RIGHT"#).noticed_by("U1.5"),
         run_wrong(

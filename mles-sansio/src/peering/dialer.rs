@@ -292,7 +292,7 @@ impl Dialer {
             true => self.reconnect_backoff.max(min),
             false => min,
         };
-        self.reconnect_backoff = (wait * 2).min(max);
+        self.reconnect_backoff = (wait * 2).min(max); // U1.3
         self.backoff = Duration::ZERO;
         let wait = self.with_jitter(cx, wait);
         self.schedule_dial(cx, wait);

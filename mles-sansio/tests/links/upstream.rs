@@ -35,6 +35,27 @@ fn peers_are_dialed_in_order_with_backoff() {
 }
 
 #[test]
+fn the_backoff_continues_while_upstreams_do_not_last() {
+    // U1.3
+    let mut node = Linked::new(open_peering_with(|config| {
+        config.peering.jitter_percent = 0
+    }));
+    node.link_above(1, A, &[]);
+    let peer = PeerId(1);
+    for (conn, millis) in [(1, 250), (2, 500), (3, 1000)] {
+        node.event(Event::Closed {
+            conn: ConnId(conn),
+            how: Ending::CloseFrame(1001),
+        });
+        let dial = Action::Dial { peer };
+        assert!(!node.wait(Duration::from_millis(millis - 1)).contains(&dial));
+        assert!(node.wait(Duration::from_millis(1)).contains(&dial));
+        node.event(dialed(conn + 1, peer));
+        node.receive(conn + 1, &handshake(A, &[], node.world.now.unix));
+    }
+}
+
+#[test]
 fn root_changes_increase_the_probe_delay() {
     // G1.1, G1.9: the delay doubles with each change of the root, up to a factor of 128. After 4
     // minutes without a change it starts over.

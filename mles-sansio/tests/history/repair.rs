@@ -153,6 +153,27 @@ fn a_supplier_repeats_only_the_holes_that_it_doubts() {
 
 /// V9.6
 #[test]
+fn a_vague_hole_gives_way_to_its_places_within_the_suppliers_holes() {
+    let rows = "00000000000a.1.2 00000000000a.5.6";
+    let with_row = get(&format!("{rows} 00000000000a.9.9"), &hole(9));
+    let mut with_stub = get(rows, &hole(9));
+    with_stub["stubs"] = "00000000000a.9.9".into();
+    let places = format!("00000000000a.4.{} {}", START + 9, hole(8));
+    for request in [with_row, with_stub] {
+        for (mut server, holes) in [
+            (archive(&[1, 2, 9], &[8]), places.clone()),
+            (archive(&[1], &[]), hole(9)),
+        ] {
+            let peer = server.link(B, true);
+            server.take(peer.conn);
+            server.tell(peer, request.clone());
+            assert_eq!(server.envelope_with(peer.conn, "holes")["holes"], holes);
+        }
+    }
+}
+
+/// V9.6
+#[test]
 fn an_asker_takes_only_the_holes_that_it_doubts() {
     let mut server = archive(&[1, 3, 7], &[6]);
     let (peer, _) = asking(&mut server);

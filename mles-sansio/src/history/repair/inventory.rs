@@ -176,7 +176,7 @@ pub(super) fn within(range: IdRange, span: Span) -> Option<IdRange> {
 }
 
 /// Reduces ranges to a span, sorts them, and joins those that touch.
-fn clip(ranges: &mut Vec<IdRange>, span: Span) {
+pub(super) fn clip(ranges: &mut Vec<IdRange>, span: Span) {
     ranges.sort_unstable();
     let parts = core::mem::take(ranges)
         .into_iter()

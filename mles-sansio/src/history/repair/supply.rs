@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
 use super::doubts::Doubts;
-use super::inventory::{covers, fit_holes, tombstones, within};
+use super::inventory::{clip, covers, fit_holes, tombstones, within};
 use super::{Inventory, LIST_MAX, SPAN_ROWS, Span, Supply, Wanted};
 use crate::api::EntryId;
 use crate::history::lookup::Lookup;
@@ -62,7 +62,7 @@ pub(super) fn supply<R: Rows>(
         }
         holes.extend(doubts.skips_before(asked)?);
     }
-    holes.extend(unsettled_holes(&doubts, peer)?);
+    holes.extend(unsettled_holes(rows, &doubts, peer)?);
     fit_holes(&mut holes, &mut span, LIST_MAX);
     messages.retain(|message| span.contains(message.record.id()));
     deleted.retain(|tombstone| {
@@ -99,16 +99,19 @@ pub(super) fn supply<R: Rows>(
 /// A hole that ends at one of the peer's rows stands for every number that those rows skip before it. Those of the
 /// numbers that may be within a hole of this archive take its place (V9.6).
 fn unsettled_holes<R: Rows>(
+    rows: &R,
     doubts: &Doubts<'_, R>,
     peer: &Inventory,
 ) -> Result<Vec<Position>, R::Error> {
+    let mut held = [&peer.have[..], &peer.stubs].concat();
+    clip(&mut held, Span::ALL);
     let mut vague = peer
         .holes
         .iter()
-        .filter(|end| covers(&peer.have, end.id.into()))
+        .filter(|end| covers(&held, end.id.into()))
         .peekable();
     let mut unsettled = Vec::new();
-    for range in peer.have.iter().filter(|range| range.low > 1) {
+    for range in held.iter().filter(|range| range.low > 1) {
         let skipped = EntryId {
             number: range.low - 1,
             ..range.first()
@@ -117,6 +120,7 @@ fn unsettled_holes<R: Rows>(
         if let Some(&&end) = vague.peek()
             && end.id.server == skipped.server
             && !doubts.ends.contains_key(&skipped)
+            && rows.at_or_after(skipped)?.is_some()
             && doubts.contains(Position::new(u64::MAX, skipped))?
         {
             unsettled.push(Position::new(end.ts, skipped));

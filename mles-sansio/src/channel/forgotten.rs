@@ -71,19 +71,6 @@ impl Forgotten {
         }
     }
 
-    /// A stored loss of a channel that has no stored entry.
-    pub(crate) fn restore(&mut self, name: &Name, mark: Mark) {
-        self.add(
-            name,
-            mark,
-            LostMessages {
-                place: Place::Restored(mark.ts, 0),
-                ts: mark.ts,
-                has_expired: true,
-            },
-        );
-    }
-
     fn add(&mut self, name: &Name, mark: Mark, lost: LostMessages) {
         let known = self
             .recent
@@ -128,6 +115,22 @@ impl Forgotten {
 }
 
 impl Channels {
+    /// Records a stored loss of a channel that the node lacks. Feeds must learn of a loss that is news to this run.
+    pub(crate) fn restore_forgotten(&mut self, name: &Name, mark: Mark, noticed: Noticed) {
+        let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
+        let mut place = Place::Restored(mark.ts, 0);
+        if noticed != Noticed::Earlier && !self.forgotten.inheritance(name).iter().any(reaches) {
+            self.clock += 1;
+            place = Place::Accepted(self.clock);
+        }
+        let lost = LostMessages {
+            place,
+            ts: mark.ts,
+            has_expired: true,
+        };
+        self.forgotten.add(name, mark, lost);
+    }
+
     /// The losses of the forgotten channels that have not been created again.
     pub(crate) fn forgotten_losses(&self) -> impl Iterator<Item = (&Name, &Mark)> {
         let channels = self

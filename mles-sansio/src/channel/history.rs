@@ -324,6 +324,16 @@ impl History {
         obsolete
     }
 
+    /// Whether the window contains this message with another date.
+    pub(crate) fn has_other_date(&self, entry: &Entry) -> bool {
+        let is_next =
+            |held: &&Stored| held.record.origin == entry.origin && held.record.seq >= entry.seq;
+        let mut next = MESSAGES
+            .into_iter()
+            .filter_map(|list| self.lists[list].iter().find(is_next));
+        self.get(entry.order()).is_none() && next.any(|held| held.record.seq == entry.seq)
+    }
+
     /// All entries in history order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &Record> {
         self.iter_from((0, NodeId(0), 0))

@@ -52,6 +52,8 @@ pub(crate) struct Calendar {
     /// The latest date of earlier runs.
     restored: u64,
     last_given: u64,
+    /// Whether this run has corrected dates.
+    pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
     stored_at: Option<Instant>,
 }
@@ -162,6 +164,7 @@ impl Calendar {
     /// No date is ahead of the clock any longer.
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));
+        self.has_corrected = true;
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than

@@ -7,6 +7,7 @@ use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record, Ti
 use crate::channel::channels::Eviction;
 use crate::channel::{Arrival, Noticed};
 use crate::history::Output;
+use crate::history::calendar::is_ahead;
 use crate::node::Node;
 use crate::wire::header::announces;
 
@@ -83,16 +84,16 @@ impl Node {
         if let Some(sent) = message_ts.and(entry.sent) {
             self.sessions.remember_sent(&self.cx, channel, sent); // E3.5: the window may evict the message.
         }
+        let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
+            calendar.has_corrected || is_ahead(self.cx.channels.latest_date, now)
+        });
         let restored = self.cx.channels.update(group, |channel| {
-            // Another server with the same store may have corrected the date differently.
+            // Another server with the same store may have corrected the date differently. The search is
+            // too slow for each of the evicted messages that an ordinary refill restores.
             let has_other_date = || {
                 message_ts.is_some()
-                    && channel.history.get(entry.order()).is_none()
-                    && !channel.history.losses.reach(&entry)
-                    && channel
-                        .history
-                        .messages()
-                        .any(|held| held.id() == entry.id())
+                    && (has_had_wrong_dates || !channel.history.losses.reach(&entry))
+                    && channel.history.has_other_date(&entry)
             };
             if channel.has_accepted(uid, &entry) && (is_wrong || has_other_date()) {
                 return None; // S2.5: the node has corrected its date, or evicted it.

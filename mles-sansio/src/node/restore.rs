@@ -12,10 +12,13 @@ impl Node {
     /// `from` is a link whose other end has the message.
     pub(super) fn restore_loss(&mut self, loss: &Loss, from: Option<ConnId>) {
         let mark = Mark::of(loss, Noticed::Earlier);
-        let Some(group) = self.cx.channels.id(&loss.channel) else {
-            return self.cx.channels.forgotten.restore(&loss.channel, mark);
-        };
         let noticed = self.noticed_in_store(&loss.channel);
+        let Some(group) = self.cx.channels.id(&loss.channel) else {
+            return self
+                .cx
+                .channels
+                .restore_forgotten(&loss.channel, mark, noticed);
+        };
         let is_new = self.cx.channels.update(group, |channel| {
             let is_known = channel
                 .history

@@ -325,6 +325,11 @@ impl Queue {
         self.announce_level(now, &mut state);
     }
 
+    /// The writer has found a hole by itself. Readers wait for its commit.
+    pub(crate) fn expect_hole(&self) {
+        lock(&self.state).has_archive_changes = true;
+    }
+
     /// Whether the archive has all messages and holes so far.
     pub(crate) fn is_saved(&self) -> bool {
         self.is_stored() && !self.has_deferred()

@@ -157,7 +157,10 @@ impl Ledger<'_> {
         let may_forget = may_forget
             || may_evict
                 && !self.is_single()
-                && !self.keeps_all(setup.server, setup.channel)
+                && matches!(
+                    self.setup.servers[setup.server].keep[setup.channel],
+                    "" | "latest"
+                )
                 && reader.gaps.iter().all(|gap| gap.place == 0);
         // Exception 3: the id of a late message does not show that the reader has a newer one, which is evicted now.
         let follows_late_message = reader.gaps.first().is_some_and(|gap| {
@@ -230,9 +233,18 @@ impl Ledger<'_> {
                     .deliveries
                     .iter()
                     .filter(|passed| passed.date >= copy.date && passed.at <= reader.connection.1);
-                // A copy from repair has no receipt.
+                // A copy from repair has no receipt. Only another reader of the server shows that it has arrived.
+                let is_copied = || {
+                    let mut deliveries = self.readers.iter().flat_map(|other| &other.deliveries);
+                    deliveries.any(|other| {
+                        other.server == setup.server
+                            && other.id == copy.id
+                            && self.channel_of(other.message) == message.channel
+                    })
+                };
                 let follows_copy = resumed_after.clone().any(|passed| {
-                    passed.server == setup.server && arrival.is_none_or(|at| at >= passed.at)
+                    passed.server == setup.server
+                        && arrival.map_or_else(is_copied, |at| at >= passed.at)
                 });
                 let mut passed = resumed_after
                     .flat_map(|passed| &self.messages[passed.message].copies)

@@ -109,6 +109,7 @@ impl Writer {
             self.queue.machine.unix().max(self.marks.newest + 1),
         );
         self.pending.turn.has_unknown_hole = true;
+        self.queue.expect_hole();
         self.pending
             .changes
             .add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));

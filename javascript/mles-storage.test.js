@@ -132,6 +132,15 @@ for (const [cause, happen] of Object.entries({
   });
 }
 
+test('a promised report is missed even without a receipt', () => {
+  const w = withAccepted('a');
+  ['b', 'c'].forEach((data) => w.client.send(data));
+  lose(w);
+  answer(w, 2);
+  w.get(receipt(`${B}.1`, 3));
+  assert.deepEqual(w.unstored, ['a', 'b']);
+});
+
 test('at most 64 MiB wait for their reports', () => {
   const w = withAccepted('a', ...Array(5).fill(new Uint8Array(13 * 2 ** 20)));
   assert.deepEqual([w.unstored.length, w.unstored[0], w.client.storing.length], [2, 'a', 4]);

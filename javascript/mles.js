@@ -410,6 +410,7 @@ class StorageReports {
   awaited = []; // { number, message } of the accepted messages without a report, oldest first
   unstored = []; // messages that the application has yet to be told about
   #above = Infinity; // the session reports on the numbers above this one
+  #abandoned = 0; // the previous session has promised reports up to this number, which will not come
   #reports = []; // { last, isStored }; a report can precede its receipts
 
   get arePromised() {
@@ -420,8 +421,9 @@ class StorageReports {
     return this.awaited[0]?.number ?? Infinity;
   }
 
-  /** @type {(arePromised: boolean, sent: number) => void} Starts a session. `sent` is the field of its header. */
-  answered(arePromised, sent) {
+  /** @type {(arePromised: boolean, sent: number, accepted: number) => void} Starts a session. `sent` is the field of its header. */
+  answered(arePromised, sent, accepted) {
+    this.#abandoned = this.arePromised && !arePromised ? accepted : 0;
     [this.#above, this.#reports] = [arePromised ? sent : Infinity, []];
     this.giveUp(this.#above);
   }
@@ -429,6 +431,7 @@ class StorageReports {
   /** @type {(number: number, message: object) => void} */
   expect(number, message) {
     if (number > this.#above) this.awaited.push({ number, message });
+    else if (number <= this.#abandoned) this.unstored.push(message);
     this.#match(number);
   }
 
@@ -1492,7 +1495,7 @@ export class Client extends EventTarget {
     const lost = at === undefined ? this.#outgoing.resume(accepted) : null;
     if (lost === null) return this.#distrust(link);
     link.mode = 'entries';
-    this.#outgoing.reports.answered(stored === true, link.counted);
+    this.#outgoing.reports.answered(stored === true, link.counted, accepted);
     this.rights = rights === 'read' || rights === 'write' ? rights : 'read+write';
     this.#noteHistory(history);
     this.access = typeof access === 'string' ? access : undefined;

@@ -59,6 +59,14 @@ class Keeping(unittest.TestCase):
         script.open(accepted=1)
         self.assertEqual(script.protocol.outbox.reports.unstored, 1)
 
+    def test_a_promised_report_is_missed_even_without_a_receipt(self) -> None:
+        script = with_accepted("a")
+        script.send("b", "c")
+        script.written()
+        script.protocol.closed(1012)
+        script.open(accepted=2)
+        self.assertEqual(script.protocol.outbox.reports.unstored, 2)
+
     @mock.patch("mles._outbox.KEPT_SIZE", 25_000)
     def test_the_memory_is_limited(self) -> None:
         script = with_accepted(*["x" * 10_000] * 3)

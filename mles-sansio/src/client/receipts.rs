@@ -27,7 +27,7 @@ impl Client {
         let header =
             header.and_then(|it| self.entries.header(it, first, is_rejoin, history, stored));
         if header.is_none() {
-            self.expect_reports(false);
+            self.expect_reports(false, 0);
             self.entries = Entries::new(&self.seed, self.next_conn, false); // E4.4
             self.history.expect_usual_replay();
         }
@@ -55,9 +55,10 @@ impl Client {
                 self.rights = rights;
                 session.stage = Stage::Entries;
                 let first_new = session.first_new;
-                self.expect_reports(self.options.await_stored && promises_reports(frame));
                 // Only earlier connections count: this one has not sent what K could cover.
-                self.confirm_proved(now, self.entries.index_after(accepted).min(first_new)); // E4.2
+                let proved = self.entries.index_after(accepted).min(first_new);
+                self.expect_reports(self.options.await_stored && promises_reports(frame), proved);
+                self.confirm_proved(now, proved); // E4.2
                 let resent = first_new.saturating_sub(self.queue.first());
                 let resent = if self.entries.has_sent() { resent } else { 0 };
                 if let Some(replay) = self.state.replay() {

@@ -33,9 +33,13 @@ impl Client {
         self.storage.reported_until.min(end)..end
     }
 
-    /// Notes whether the server of a new connection sends reports.
-    pub(super) fn expect_reports(&mut self, is_promised: bool) {
+    /// Notes whether the server of a new connection sends reports. Earlier connections have
+    /// delivered the messages before the index `proved`.
+    pub(super) fn expect_reports(&mut self, is_promised: bool, proved: u64) {
         if !is_promised {
+            if self.storage.is_promised {
+                self.storage.delivered_until = self.storage.delivered_until.max(proved);
+            }
             self.abandon_reports();
         }
         self.storage = Storage {

@@ -77,6 +77,8 @@ class Outbox:
         return message
 
     def answered(self, accepted: int, has_reports: bool, now: float) -> None:
+        if not has_reports:
+            self._confirm(accepted, now)  # The previous server may have promised reports on these.
         self.reports.answered(has_reports, self.sent)
         self._confirm(accepted, now)
         if accepted > self.sent:

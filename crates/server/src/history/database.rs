@@ -21,6 +21,7 @@ use crate::history::location::log_of;
 use crate::history::lock::Lock;
 use crate::history::platform::Machine;
 use crate::history::queue::Stored;
+use crate::history::read::Order;
 
 mod care;
 mod changes;
@@ -227,8 +228,8 @@ impl Database {
     }
 
     /// Passes deletions, entries and losses to `restore`.
-    pub(crate) fn read(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
-        crate::history::read::read(&self.connection, "id", restore)
+    pub(crate) fn read(&self, order: Order, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+        crate::history::read::read(&self.connection, order, restore)
     }
 
     pub(crate) fn read_losses(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {

@@ -17,11 +17,21 @@ use crate::history::database::{
 };
 use crate::history::queue::Stored;
 
+/// The order in which entries are read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Order {
+    Written,
+    Backwards,
+    /// A writer that recovers from a failure can add entries after later ones.
+    Dated,
+}
+
 /// Reads what can be read of a file that can't be written, or that is damaged.
 pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
     let connection = open_to_read(path)?;
     // Backwards, a damaged file has the newest entries: the node takes each only once.
-    read(&connection, "id", restore).or_else(|_| read(&connection, "id DESC", restore))
+    read(&connection, Order::Written, restore)
+        .or_else(|_| read(&connection, Order::Backwards, restore))
 }
 
 /// Opens a file without changing anything.
@@ -51,7 +61,7 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
 /// Passes the deletions to `restore`, then all entries in this order, then the losses, the senders and the watches.
 pub(crate) fn read(
     connection: &Connection,
-    order: &str,
+    order: Order,
     restore: &mut dyn FnMut(Input),
 ) -> Result<(), Trouble> {
     // A damaged log must not cost the entries.
@@ -110,7 +120,7 @@ pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble>
 
 fn read_entries(
     connection: &Connection,
-    order: &str,
+    order: Order,
     restore: &mut dyn FnMut(Input),
 ) -> Result<(), Trouble> {
     let mut channels: HashMap<i64, Name> = HashMap::new();
@@ -128,9 +138,16 @@ fn read_entries(
         "NULL"
     };
     let checksum = checksum::column(connection, "entry")?;
-    let select = format!(
-        "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM entry ORDER BY {order}"
-    );
+    let source = match order {
+        Order::Written => "entry ORDER BY id",
+        Order::Backwards => "entry ORDER BY id DESC",
+        // Only the ids are sorted, because the sorter is in memory. Without a limit, SQLite would ignore their order.
+        Order::Dated => {
+            "(SELECT id FROM entry ORDER BY ts, seq LIMIT -1) CROSS JOIN entry USING (id)"
+        }
+    };
+    let select =
+        format!("SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM {source}");
     let mut select = connection.prepare(&select)?;
     let mut rows = select.query([])?;
     let mut result = Ok(());

@@ -13,7 +13,7 @@ use mles_sansio::{Input, Notice, Now, Output, history};
 
 use crate::history::database::{Database, Trouble};
 use crate::history::location::{explain, target};
-use crate::history::read::read_only;
+use crate::history::read::{Order, read_only};
 
 /// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged,
 /// `restore` gets what SQLite can still read.
@@ -27,8 +27,10 @@ pub(crate) fn open(
         // Only a running server has no patience. Its clients and peers must learn of a loss before any later message.
         if patience.is_zero() {
             database.read_losses(restore)?;
+            database.read(Order::Dated, restore)?;
+        } else {
+            database.read(Order::Written, restore)?;
         }
-        database.read(restore)?;
         Ok(database)
     });
     match opened {

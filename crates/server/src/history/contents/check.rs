@@ -125,7 +125,7 @@ impl Inspection {
     }
 
     fn read_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
-        read::read(connection, "id", &mut |input| {
+        read::read(connection, read::Order::Written, &mut |input| {
             self.checked.recent += u64::from(matches!(input, Input::Restore { .. }));
         })
     }

@@ -134,6 +134,7 @@ impl Server {
             history::Input::Enable(Arc::new(retentions)).into(),
             history::Input::EnableReports.into(),
             history::Input::EnableFeeds.into(),
+            history::Input::LimitCatchUps(56 << 20).into(),
             history::Input::EnableRepair {
                 is_replica: self.is_replica,
             }
@@ -240,6 +241,10 @@ impl ServerStep {
                 if let Some((channel, record)) = archived(runtime, message) {
                     let (mut caller, token) = (caller.build(), has_token.then(|| TOKEN.into()));
                     caller.channel = channel;
+                    let mut uploader = caller.clone();
+                    uploader.upload =
+                        Some(Box::new(mles_sansio::publish::Upload::new(TOKEN, None)));
+                    runtime.handle(history::Input::CancelUpload(Box::new(uploader)));
                     runtime.handle(history::Input::Delete {
                         caller,
                         message: record.into(),
@@ -257,7 +262,10 @@ impl ServerStep {
                 }
             }
             Self::TrustClock => runtime.handle(history::Input::TrustClock { floor: 0 }),
-            Self::Repair => runtime.handle(history::Input::Repair),
+            Self::Repair => {
+                runtime.handle(history::Input::Repair);
+                runtime.handle(history::Input::Offer(NAMES[0].into()));
+            }
             Self::RepairLater => runtime.handle(history::Input::RepairLater),
             Self::SetDefaultRate {
                 messages,

@@ -184,7 +184,7 @@ packages() {
 
 # Needs root, and systems to boot, which it downloads.
 installations() {
-    [ -d target/workflow/packaging ] || packages
+    compgen -G 'target/workflow/packaging/v*/SHA256SUMS' > /dev/null || packages
     packaging/test/release target/workflow/packaging/v*
 }
 
@@ -194,7 +194,7 @@ installations() {
 # emulator does not tell a process why its child could not start.
 server_on_arm() {
     [ "${RELEASE_ARCH:-arm64}" = arm64 ] || { echo "skipped: the server on arm64, because of RELEASE_ARCH"; return; }
-    [ -d target/workflow/packaging ] || packages
+    compgen -G 'target/workflow/packaging/v*/SHA256SUMS' > /dev/null || packages
     mkdir -p target/arm64
     tar -C target/arm64 --strip-components=1 -xzf target/workflow/packaging/v*/mles-*-aarch64-linux.tar.gz
     BLACK_BOX_MLES=$PWD/target/arm64/bin/mles \

@@ -67,6 +67,8 @@ release_tools() {
     apt systemd-nspawn systemd-container
     apt yq yq
     apt ip iproute2
+    [ -x "$actionlint/bin/actionlint" ] || micromamba create -y -q -p "$actionlint" -c conda-forge actionlint shellcheck
+    [ "${RELEASE_ARCH-}" != amd64 ] || return 0
     apt aarch64-linux-gnu-gcc gcc-aarch64-linux-gnu
     apt arm-linux-gnueabihf-gcc gcc-arm-linux-gnueabihf
     apt qemu-aarch64-static qemu-user-static
@@ -80,5 +82,4 @@ release_tools() {
     # A machine that has not started systemd has not registered the emulators.
     [ -e /proc/sys/fs/binfmt_misc/status ] || mount -t binfmt_misc binfmt_misc /proc/sys/fs/binfmt_misc
     /usr/lib/systemd/systemd-binfmt /usr/lib/binfmt.d/qemu-{aarch64,arm}.conf
-    [ -x "$actionlint/bin/actionlint" ] || micromamba create -y -q -p "$actionlint" -c conda-forge actionlint shellcheck
 }

@@ -137,6 +137,8 @@ test('a promised report is missed even without a receipt', () => {
   ['b', 'c'].forEach((data) => w.client.send(data));
   lose(w);
   answer(w, 2);
+  lose(w);
+  answer(w, 2);
   w.get(receipt(`${B}.1`, 3));
   assert.deepEqual(w.unstored, ['a', 'b']);
 });

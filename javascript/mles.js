@@ -423,7 +423,7 @@ class StorageReports {
 
   /** @type {(arePromised: boolean, sent: number, accepted: number) => void} Starts a session. `sent` is the field of its header. */
   answered(arePromised, sent, accepted) {
-    this.#abandoned = this.arePromised && !arePromised ? accepted : 0;
+    this.#abandoned = this.arePromised && !arePromised ? accepted : Math.min(this.#abandoned, accepted);
     [this.#above, this.#reports] = [arePromised ? sent : Infinity, []];
     this.giveUp(this.#above);
   }

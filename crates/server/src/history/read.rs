@@ -1,6 +1,7 @@
 //! Reading the tables.
 
 use std::collections::{HashMap, HashSet};
+use std::convert::identity;
 use std::fs::File;
 use std::path::Path;
 
@@ -8,7 +9,7 @@ use bytes::Bytes;
 use mles_sansio::history::{self, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, OpenFlags, Row};
+use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
 use crate::history::archive::senders;
 use crate::history::checksum;
@@ -138,20 +139,8 @@ fn read_entries(
         "NULL"
     };
     let checksum = checksum::column(connection, "entry")?;
-    let source = match order {
-        Order::Written => "entry ORDER BY id",
-        Order::Backwards => "entry ORDER BY id DESC",
-        // Only the ids are sorted, because the sorter is in memory. Without a limit, SQLite would ignore their order.
-        Order::Dated => {
-            "(SELECT id FROM entry ORDER BY ts, seq LIMIT -1) CROSS JOIN entry USING (id)"
-        }
-    };
-    let select =
-        format!("SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM {source}");
-    let mut select = connection.prepare(&select)?;
-    let mut rows = select.query([])?;
     let mut result = Ok(());
-    while let Some(row) = rows.next()? {
+    let mut visit = |row: &Row<'_>| -> rusqlite::Result<()> {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
         if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids))
             && is_intact(row)?
@@ -161,6 +150,32 @@ fn read_entries(
             restore(Input::Restore { channel, record });
         } else if result.is_ok() {
             result = Err(Trouble::altered("entry"));
+        }
+        Ok(())
+    };
+    let select = |clause: &str| {
+        connection.prepare(&format!(
+            "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM entry {clause}"
+        ))
+    };
+    match order {
+        Order::Written => select("ORDER BY id")?
+            .query_map([], visit)?
+            .try_for_each(identity)?,
+        Order::Backwards => select("ORDER BY id DESC")?
+            .query_map([], visit)?
+            .try_for_each(identity)?,
+        Order::Dated => {
+            // Only the ids are sorted, because SQLite sorts in memory.
+            let mut ids = connection.prepare("SELECT id FROM entry ORDER BY ts, seq, id")?;
+            let mut by_id = select("WHERE id = ?")?;
+            for id in ids.query_map([], |row| row.get::<_, i64>(0))? {
+                // A damaged table can fail to find its own row.
+                by_id
+                    .query_row([id?], &mut visit)
+                    .optional()?
+                    .ok_or_else(|| Trouble::altered("entry"))?;
+            }
         }
     }
     result

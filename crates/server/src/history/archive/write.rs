@@ -146,7 +146,11 @@ impl<'a> Tables<'a> {
         let number = self.last_undeleted(loss)?.number as i64;
         let later = "SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
             UNION ALL SELECT 1 FROM hole WHERE channel = ?1 AND kind = 1 AND server = ?2 AND seq >= ?3";
-        match number == 0 || self.exists(later, [channel, id.server as i64, number])? {
+        // A predecessor may have recorded a wider hole, which the node's next message divides.
+        let within_hole = "SELECT 1 FROM hole WHERE channel = ?1 AND kind = 0 AND server = ?2 AND seq > ?3 \
+            AND seq < (SELECT min(seq) FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3)";
+        let end = [channel, id.server as i64, number];
+        match number == 0 || self.exists(later, end)? && !self.exists(within_hole, end)? {
             true => Ok(()),
             false => self.insert_missed(channel, loss),
         }

@@ -211,9 +211,14 @@ impl Ledger<'_> {
         {
             return false;
         }
+        let has_earlier_position = reader
+            .deliveries
+            .first()
+            .is_some_and(|first| Some(first.at) < self.audit_at);
         let has_vague_position = (has_second_fault && reader.has_wrong_date
             || self.may_trust_wrong_clock)
-            && !self.is_auditor(reader);
+            && (!self.is_auditor(reader)
+                || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {
             Kind::Everything => true,
             // Exception 4: a position from one wrong clock looks right under the next.

@@ -131,6 +131,8 @@ impl Replacement {
         if has_archive {
             archive::create_tables(&target)?;
         }
+        // Without the trusted time, wrong dates would stay. Its row can outlast the table's definition.
+        target.execute_batch(database::dates::TABLE)?;
         let damage = source.copy_to(&target)?;
         if damage.contains_key("deleting") {
             target.execute_batch("DELETE FROM deleting; INSERT INTO deleting (channel, server, low, high) SELECT channel, server, low, high FROM tombstone")?;

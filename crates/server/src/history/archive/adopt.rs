@@ -140,6 +140,16 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         {
             tables.add_hole(&loss)?;
         }
+        // The last row is an announcement. A peer sends what follows that row, which divides a hole around it.
+        if let Some(skipped) = sources
+            .remove(&(loss.channel, loss.origin))
+            .and_then(|source| source.skipped)
+        {
+            let channel = tables.channel(&skipped.channel)?;
+            if tables.is_within_hole(channel, skipped.id())? {
+                tables.insert_missed(channel, &skipped)?;
+            }
+        }
     }
     // The first `--keep` may be mistyped too. If it would delete something, it counts as a shorter retention.
     for (name, retention) in new_channels {

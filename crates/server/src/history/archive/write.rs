@@ -139,21 +139,23 @@ impl<'a> Tables<'a> {
 
     /// Records a loss that the node has just learned of, unless the archive is already past it.
     pub(super) fn add_new_hole(&mut self, loss: &Loss) -> Result<(), Trouble> {
-        let (channel, id) = (
-            self.channel(&loss.channel)?,
-            EntryId::new(loss.origin, loss.seq),
-        );
-        let number = self.last_undeleted(loss)?.number as i64;
+        let (channel, end) = (self.channel(&loss.channel)?, self.last_undeleted(loss)?);
         let later = "SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
             UNION ALL SELECT 1 FROM hole WHERE channel = ?1 AND kind = 1 AND server = ?2 AND seq >= ?3";
         // A predecessor may have recorded a wider hole, which the node's next message divides.
-        let within_hole = "SELECT 1 FROM hole WHERE channel = ?1 AND kind = 0 AND server = ?2 AND seq > ?3 \
-            AND seq < (SELECT min(seq) FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3)";
-        let end = [channel, id.server as i64, number];
-        match number == 0 || self.exists(later, end)? && !self.exists(within_hole, end)? {
+        match end.number == 0
+            || self.exists(later, key(channel, end))? && !self.is_within_hole(channel, end)?
+        {
             true => Ok(()),
             false => self.insert_missed(channel, loss),
         }
+    }
+
+    /// Whether a hole ends after this id, and before the next row.
+    pub(super) fn is_within_hole(&self, channel: i64, id: EntryId) -> Result<bool, Trouble> {
+        let select = "SELECT 1 FROM hole WHERE channel = ?1 AND kind = 0 AND server = ?2 AND seq > ?3 \
+            AND seq < ifnull((SELECT min(seq) FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3), 1 << 62)";
+        self.exists(select, key(channel, id))
     }
 
     /// The end of a loss. If its last messages are deleted anyway, the message before them decides.

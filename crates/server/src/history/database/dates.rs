@@ -9,7 +9,7 @@ use crate::history::archive;
 use crate::history::recorder::HOUR;
 
 /// Earlier programs ignore the table. It has one row.
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER)";
+pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER)";
 
 pub(super) fn record(connection: &Connection, time: TrustedTime) -> Result<(), Trouble> {
     connection.execute_batch(TABLE)?;

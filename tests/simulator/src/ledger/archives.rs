@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Id, Ledger, Violation};
-use crate::plan::{CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
+use crate::plan::{Action, CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
 
 /// One channel in the file of a server.
 #[derive(Default)]
@@ -45,8 +45,15 @@ impl Ledger<'_> {
             .map(|row| row.date)
             .max()
             .filter(|_| keeps[0] == "latest");
+        // Exception 4: a clock that was ahead has made messages expire. Only the daily comparison may bring them back.
+        let may_expire_early = keeps[0] == "1h"
+            && self
+                .steps
+                .iter()
+                .any(|step| step.action == Action::ClockAhead && step.target == own.server);
         let is_evicted = |kind: usize, id: Id| {
-            (self.setup.limits.archive_bytes.is_some() || keeps[0] == "latest" && kind == 1)
+            (self.setup.limits.archive_bytes.is_some()
+                || (keeps[0] == "latest" || may_expire_early) && kind == 1)
                 && own.holes[kind]
                     .iter()
                     .any(|end| end.origin == id.origin && *end >= id)

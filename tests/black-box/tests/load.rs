@@ -26,7 +26,8 @@ fn a_thousand_members(binary: &Binary) {
 fn closed_loop(binary: &Binary, count: usize, messages: u64) {
     const IN_FLIGHT: u64 = 64;
     let _heavy = heavy();
-    let server = Server::start(binary, "");
+    // The first members answer no ping until all have joined.
+    let server = Server::start(binary, "--ping-interval 1h");
     let mut members = server.join_many(count, "load");
     let mut publisher = members.remove(0);
     publisher.send_all((0..IN_FLIGHT).map(message));

@@ -48,7 +48,7 @@ fn crowd(binary: &Binary, keys: usize) -> Measured {
     let line = |number| format!("guest{number} {} read+write *\n", key(number));
     let file = dir.file("keys", (0..keys).map(line).collect::<Vec<_>>().concat());
     let options = format!(
-        "RUST_LOG=warn,mles_server=info --keys {file} --metrics 127.0.0.1:0 --header-timeout 10m"
+        "RUST_LOG=warn,mles_server=info --keys {file} --metrics 127.0.0.1:0 --header-timeout 10m --ping-interval 1h"
     );
     let server = Server::start(binary, &options);
     let metric = |name: &str| -> f64 {

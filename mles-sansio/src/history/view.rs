@@ -90,17 +90,7 @@ impl<R: Rows> Queries for R {
             .holes()?
             .into_iter()
             .filter(|hole| hole.kind == HoleKind::Missed);
-        let mut times = Vec::new();
-        for hole in missed {
-            times.push(hole.ts);
-            // A page shows a hole before a message. If the hole's end has arrived after all, no later message may exist.
-            if let Some(id) = hole.id
-                && self.has_row(id)?
-            {
-                times.push(hole.ts.saturating_sub(1));
-            }
-        }
-        Ok(times)
+        Ok(missed.map(|hole| hole.ts).collect())
     }
 
     fn find(&self, id: EntryId) -> Result<Found, R::Error> {

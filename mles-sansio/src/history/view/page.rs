@@ -92,6 +92,11 @@ impl<A: Queries> View<A> {
             message.follows_hole = holes.iter().any(|ts| between.contains(ts));
             previous = between.end;
         }
+        // No later message may exist to show a hole of the same time. Corrected dates can be equal, and the end of
+        // a hole can arrive after all.
+        if let Some(newest) = page.messages.last_mut() {
+            newest.follows_hole |= holes.contains(&newest.record.ts);
+        }
         Ok(page)
     }
 }

@@ -61,6 +61,8 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// `newest` is the latest stored date.
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        // A jump of the clock in this run explains the dates up to `latest`.
+        let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
         let known_floor = self.floor;
@@ -83,7 +85,7 @@ impl Calendar {
                 (self.floor, self.is_assumed) = (now.unix, true);
             }
             // V8.1: a damaged file shows its dates only after the start.
-            None if self.is_assumed && is_ahead(newest, now) => self.trusted = None,
+            None if self.is_assumed && is_unexplained => self.trusted = None,
             None => {}
         }
         // A file is read again after a rolling update. Without a floor, a correction could make messages expire.

@@ -59,7 +59,7 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(&mut self, channel: &Name, entry: Record, noticed: Noticed) {
+    pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record, noticed: Noticed) {
         let now = self.cx.now;
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
@@ -95,7 +95,8 @@ impl Node {
                     && (has_had_wrong_dates || !channel.history.losses.reach(&entry))
                     && channel.history.has_other_date(&entry)
             };
-            if channel.has_accepted(uid, &entry) && (is_wrong || has_other_date()) {
+            let is_known = channel.has_accepted(uid, &entry);
+            if is_known && (is_wrong || has_other_date()) {
                 return None; // S2.5: the node has corrected its date, or evicted it.
             }
             channel.last_ts = channel.last_ts.max(entry.ts);
@@ -104,9 +105,13 @@ impl Node {
                 channel.seq_at_creation = channel.seq_at_creation.min(entry.seq - 1);
                 channel.seq = channel.seq.max(entry.seq);
             } else {
-                channel
+                let rising = channel
                     .versions
                     .record(entry.origin, entry.seq, entry.ts, most);
+                // This node may have given the origin's earlier messages later dates than the other server has.
+                if has_had_wrong_dates && !is_known {
+                    entry.entry.ts = rising;
+                }
             }
             // V3.1
             if is_deleted {

@@ -56,9 +56,15 @@ impl World<'_> {
             receipt,
         );
         self.count(Rare::PostIsNotStored, !is_stored);
+        // A healthy archive leaves out a payload above its size limit.
+        let fits = self
+            .setup
+            .limits
+            .archive_bytes
+            .is_none_or(|limit| size as u64 <= limit);
         if is_stored {
             self.ledger.promise(message, server, true);
-        } else if receipt.is_kept {
+        } else if receipt.is_kept && fits {
             self.check_status_of_failed_write(process, had_errors);
         }
     }

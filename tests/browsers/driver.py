@@ -185,6 +185,13 @@ class Firefox(Browser):
         self.call("Marionette:SetContext", {"value": "chrome"})
         lines: list[str] = self.call("WebDriver:ExecuteScript", {"script": FIREFOX_ERRORS, "args": []})
         self.call("Marionette:SetContext", {"value": "content"})
+        # Firefox writes two errors if the user leaves a page that is still connecting.
+        left = [at for at, line in enumerate(lines) if "was interrupted while the page was loading" in line]
+        lines = [
+            line
+            for at, line in enumerate(lines)
+            if at not in left and not (at + 1 in left and "establish a connection" in line)
+        ]
         away = ("establish a connection", "was interrupted")
         return [line + UNREACHABLE * any(part in line for part in away) for line in lines]
 

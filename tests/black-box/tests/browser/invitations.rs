@@ -15,10 +15,14 @@ const AS_GUEST: &str = "#channel=example&key=guestguestguestguestguest1";
 const AS_OWNER: &str = "#key=ownerownerownerownerowner1&name=Alice%20M";
 const AS_DISPLAY: &str = "#channel=example&key=displaydisplaydisplaydisp1";
 
+/// An import by Firefox's driver would get a second instance of the module.
+const EXPOSE_STORE: &str = "import * as store from '/mles/channel-store.js'; window.store = store;";
+
 /// A server with these keys, and the address of its page.
 struct House {
     server: Server,
     folder: TempDir,
+    _site: TempDir,
     page: String,
 }
 
@@ -26,11 +30,21 @@ impl House {
     fn start(binary: &Binary) -> Self {
         let folder = TempDir::new();
         let keys = folder.file("keys", format!("{GUEST}{OTHERS}"));
-        let server = Server::start(binary, &format!("RUST_LOG=info --keys {keys}"));
+        let site = TempDir::new();
+        let _ = (
+            site.file("index.html", ""),
+            site.file("store.js", EXPOSE_STORE),
+        );
+        let options = format!(
+            "RUST_LOG=info --keys {keys} --wwwroot {}",
+            site.path().display()
+        );
+        let server = Server::start(binary, &options);
         let page = format!("https://localhost:{}/mles/", server.address().port());
         Self {
             server,
             folder,
+            _site: site,
             page,
         }
     }
@@ -50,7 +64,8 @@ impl House {
     /// Waits until the page has asked about the key and has joined both its channels, and deletes the key.
     /// A connection that is still under way would count as a try with a wrong key.
     fn remove_guest(&self, tab: &Tab) {
-        tab.run("return import('./channel-store.js').then((store) => { window.store = store; })");
+        tab.run("document.head.append(Object.assign(document.createElement('script'), { type: 'module', src: '/store.js' }))");
+        tab.wait_for("window.store");
         tab.expect(
             "[...store.channels.values()].filter(({ client }) => client.live && store.descriptions.get(client.key)).length",
             2,

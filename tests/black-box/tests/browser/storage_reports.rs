@@ -27,6 +27,8 @@ pub(super) fn a_crash_directly_after_finish_loses_nothing(binary: &Binary) {
     server.signal(Signal::KILL);
     server.wait();
     let server = with_archive(binary, &folder);
+    // Firefox's driver does not wait for a page whose fragment equals that of the previous page.
+    tab.go(&format!("{}healthz", page_of(&server)));
     join(&tab, &server, "alice", "");
     tab.wait_for(&has("shop", "order 17"));
 }

@@ -40,7 +40,9 @@ impl Node {
     pub(super) fn restore_loss_of_all(&mut self, loss: &Loss) {
         let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
         let former = channels.forgotten.of_all_channels;
-        if former.is_some_and(|former| former.origin == mark.origin) {
+        // The same loss gets a later date if its run may have ended only after the start of this one.
+        let same = former.filter(|former| former.origin == mark.origin);
+        if same.is_some_and(|same| same.ts >= mark.ts) {
             return;
         }
         channels.forgotten.of_all_channels = Some(mark);
@@ -50,7 +52,9 @@ impl Node {
                 inherited.retain(|known| Some(*known) != former);
                 inherited.push(mark);
             });
-            self.report_restored_loss(group, mark, None);
+            if same.is_none() {
+                self.report_restored_loss(group, mark, None);
+            }
         }
     }
 

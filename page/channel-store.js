@@ -3,7 +3,7 @@
 // The channels of this window, and where the browser stores them.
 
 import { HERE, PATH } from './address.js';
-import { emit } from './dom.js';
+import { emit, isWebKit } from './dom.js';
 import { KeyDescriptions } from './key-descriptions.js';
 import { LeftChannels } from './left-channels.js';
 import { describeKey } from './mles.js';
@@ -40,6 +40,11 @@ export const owners = new Owners();
  */
 export const channels = new ChannelList();
 const device = new Device(`mles${PATH}`);
+// WebKit freezes a page for "back" even within a transaction, which then blocks every other page.
+addEventListener('pagehide', ({ persisted }) => {
+  if (!persisted || !isWebKit()) return;
+  device.pause(new Promise((resolve) => addEventListener('pageshow', resolve, { once: true })));
+});
 
 let saving = 0;
 

@@ -88,6 +88,15 @@ function createStores(database) {
   database.createObjectStore('outbox', { keyPath: ['channel', 'key'] });
 }
 
+/** @param {IDBTransaction} transaction */
+function abort(transaction) {
+  try {
+    transaction.abort();
+  } catch {
+    // The transaction has ended already.
+  }
+}
+
 export class Device {
   #name;
   #limits;
@@ -95,6 +104,10 @@ export class Device {
   #database = null;
   /** What was written since the limits were checked, as a share of the limits. */
   #unchecked = Infinity;
+  /** @type {Set<IDBTransaction>} */
+  #running = new Set();
+  /** @type {Promise<unknown> | undefined} */
+  #pause;
 
   /**
    * @param {string} name Of the database.
@@ -111,6 +124,16 @@ export class Device {
   }
 
   /**
+   * Aborts the running transactions, and starts no other until `end`. Aborted writes then run again.
+   *
+   * @param {Promise<unknown>} end
+   */
+  pause(end) {
+    this.#pause = end;
+    this.#running.forEach(abort);
+  }
+
+  /**
    * Runs a transaction, and waits until it is complete.
    *
    * @template T
@@ -122,13 +145,15 @@ export class Device {
     /** @type {IDBTransaction} */
     let transaction;
     try {
-      transaction = (await (this.#database ??= this.#open())).transaction(STORES, mode);
+      transaction = (await this.#connection()).transaction(STORES, mode);
     } catch (error) {
       this.#database = null;
       if (/** @type {Error} */ (error).name !== 'InvalidStateError') throw error;
       // Safari closes the connection of a page in the background.
-      transaction = (await (this.#database ??= this.#open())).transaction(STORES, mode);
+      transaction = (await this.#connection()).transaction(STORES, mode);
     }
+    const pause = this.#pause;
+    this.#running.add(transaction);
     const completion = new Promise((resolve, reject) => {
       transaction.oncomplete = resolve;
       transaction.onabort = () => reject(transaction.error);
@@ -138,13 +163,18 @@ export class Device {
     try {
       return (await Promise.all([work, completion]))[0];
     } catch (error) {
-      try {
-        transaction.abort();
-      } catch {
-        // The transaction has ended already.
-      }
+      abort(transaction);
+      if (mode === 'readwrite' && this.#pause !== pause) return this.transact(mode, run);
       throw error;
+    } finally {
+      this.#running.delete(transaction);
     }
+  }
+
+  async #connection() {
+    const database = await (this.#database ??= this.#open());
+    await this.#pause;
+    return database;
   }
 
   /**

@@ -107,6 +107,7 @@ black_box::suite! {
     waiting_messages_are_sent_once,
     the_storage_is_full,
     the_copy_has_limits,
+    a_paused_write_blocks_no_other_page_and_runs_again,
     formatting_stays_text,
     a_voice_message,
     a_large_video,

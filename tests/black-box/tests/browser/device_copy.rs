@@ -209,3 +209,23 @@ pub(super) fn the_copy_has_limits(binary: &Binary) {
       })()";
     tab.expect(kept, ["1 2 3", "…14 15 16 17 18 19+ 20+"]);
 }
+
+pub(super) fn a_paused_write_blocks_no_other_page_and_runs_again(binary: &Binary) {
+    let (server, tab) = (Server::start(binary, ""), Browser::start().open());
+    tab.go(&page_of(&server));
+    let counts = "(async () => {
+        const { Device } = await import(`${location.href}model/device-copy.js`);
+        const [frozen, other] = [new Device('paused'), new Device('paused')];
+        const count = async () => (await other.copyOf('a').outbox()).length;
+        let written, resume;
+        await new Promise((started) => {
+          written = frozen.transact('readwrite', ({ outbox }) => started(outbox.put({ channel: 'a', key: 'k' })));
+        });
+        frozen.pause(new Promise((resolve) => { resume = resolve; }));
+        const meanwhile = await count();
+        resume();
+        await written;
+        return [meanwhile, await count()];
+      })()";
+    tab.expect(counts, [0, 1]);
+}

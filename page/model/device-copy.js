@@ -32,6 +32,7 @@ import { INLINE_BYTES_MAX } from './entry.js';
 export const LIMITS = { entries: 50_000, payloadBytes: 200 * 2 ** 20 };
 
 const STORES = ['channels', 'entries', 'payloads', 'outbox'];
+const PAUSED = Symbol('paused');
 const OPEN_TIMEOUT_MS = 10_000;
 /** The share of a limit that may be written between two checks of the limits. */
 const CHECK_SHARE = 0.02;
@@ -92,10 +93,18 @@ function createStores(database) {
 function abort(transaction) {
   try {
     transaction.abort();
+    return true;
   } catch {
-    // The transaction has ended already.
+    return false; // The transaction has ended already, or is being committed.
   }
 }
+
+/**
+ * Lets a transaction end with this request, even if the user leaves the page.
+ *
+ * @param {IDBRequest} request
+ */
+const commit = (request) => request.transaction?.commit?.();
 
 export class Device {
   #name;
@@ -104,8 +113,8 @@ export class Device {
   #database = null;
   /** What was written since the limits were checked, as a share of the limits. */
   #unchecked = Infinity;
-  /** @type {Set<IDBTransaction>} */
-  #running = new Set();
+  /** @type {Map<IDBTransaction, (reason: symbol) => void>} Each function ends the wait for its transaction. */
+  #running = new Map();
   /** @type {Promise<unknown> | undefined} */
   #pause;
 
@@ -124,13 +133,13 @@ export class Device {
   }
 
   /**
-   * Aborts the running transactions, and starts no other until `end`. Aborted writes then run again.
+   * Aborts the running transactions, and starts no other until `end`. They then run again.
    *
    * @param {Promise<unknown>} end
    */
   pause(end) {
     this.#pause = end;
-    this.#running.forEach(abort);
+    for (const [transaction, reject] of this.#running) if (abort(transaction)) reject(PAUSED);
   }
 
   /**
@@ -152,9 +161,8 @@ export class Device {
       // Safari closes the connection of a page in the background.
       transaction = (await this.#connection()).transaction(STORES, mode);
     }
-    const pause = this.#pause;
-    this.#running.add(transaction);
     const completion = new Promise((resolve, reject) => {
+      this.#running.set(transaction, reject);
       transaction.oncomplete = resolve;
       transaction.onabort = () => reject(transaction.error);
     });
@@ -164,7 +172,7 @@ export class Device {
       return (await Promise.all([work, completion]))[0];
     } catch (error) {
       abort(transaction);
-      if (mode === 'readwrite' && this.#pause !== pause) return this.transact(mode, run);
+      if (error === PAUSED) return this.transact(mode, run);
       throw error;
     } finally {
       this.#running.delete(transaction);
@@ -430,12 +438,14 @@ export class ChannelCopy {
   /** @param {StoredItem} item */
   async putOutgoing(item) {
     const record = { ...item, channel: this.#channel };
-    await this.#device.transact('readwrite', (it) => it.outbox.put(record));
+    await this.#device.transact('readwrite', (it) => commit(it.outbox.put(record)));
   }
 
   /** @param {string} key */
   async removeOutgoing(key) {
-    await this.#device.transact('readwrite', (it) => it.outbox.delete([this.#channel, key]));
+    await this.#device.transact('readwrite', (it) =>
+      commit(it.outbox.delete([this.#channel, key])),
+    );
   }
 
   /** Deletes everything that the device has of the channel. */

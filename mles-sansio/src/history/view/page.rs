@@ -94,7 +94,9 @@ impl<A: Queries> View<A> {
         }
         // No later message may exist to show a hole of the same time. Corrected dates can be equal, and the end of
         // a hole can arrive after all.
-        if let Some(newest) = page.messages.last_mut() {
+        if request.before == Position::END
+            && let Some(newest) = page.messages.last_mut()
+        {
             newest.follows_hole |= holes.contains(&newest.record.ts);
         }
         Ok(page)

@@ -198,7 +198,7 @@ impl<A: Queries> View<A> {
 
     /// A time that is not after a message which is gone. `latest` is not before the message.
     fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
-        let (mut time, mut examined) = (if self.window.has_peers { 0 } else { latest }, 0);
+        let (mut time, mut examined) = (0, 0);
         self.scan_back(
             Position::before_time(latest),
             &mut |Archived { record, .. }| {

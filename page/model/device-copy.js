@@ -4,6 +4,7 @@
 
 import { fileNameOf } from './content.js';
 import { INLINE_BYTES_MAX } from './entry.js';
+import { abort, commit, resultOf, walk } from './indexed-db.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -45,35 +46,6 @@ const MEMORY_FIELDS = [
   'outgoing',
 ];
 
-/**
- * @template T
- * @param {IDBRequest<T>} request
- * @returns {Promise<T>}
- */
-const resultOf = (request) =>
-  new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-
-/**
- * Visits records until `visit` returns false.
- *
- * @template {IDBCursor} C
- * @param {IDBRequest<C | null>} request
- * @param {(cursor: C) => unknown} visit
- * @returns {Promise<void>}
- */
-const walk = (request, visit) =>
-  new Promise((resolve, reject) => {
-    request.onerror = () => reject(request.error);
-    request.onsuccess = () => {
-      const cursor = request.result;
-      if (cursor === null || visit(cursor) === false) resolve();
-      else cursor.continue();
-    };
-  });
-
 /** All keys that start with a channel's name. An array sorts after every other key. */
 const keysOf = (/** @type {string} */ channel) => IDBKeyRange.bound([channel], [channel, []]);
 
@@ -88,23 +60,6 @@ function createStores(database) {
   payloads.createIndex('age', ['order', 'size']);
   database.createObjectStore('outbox', { keyPath: ['channel', 'key'] });
 }
-
-/** @param {IDBTransaction} transaction */
-function abort(transaction) {
-  try {
-    transaction.abort();
-    return true;
-  } catch {
-    return false; // The transaction has ended already, or is being committed.
-  }
-}
-
-/**
- * Lets a transaction end with this request, even if the user leaves the page.
- *
- * @param {IDBRequest} request
- */
-const commit = (request) => request.transaction?.commit?.();
 
 export class Device {
   #name;

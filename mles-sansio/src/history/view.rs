@@ -198,27 +198,30 @@ impl<A: Queries> View<A> {
 
     /// A time that is not after a message which is gone. `latest` is not before the message.
     fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
-        let (mut time, mut examined) = (0, 0);
+        // Without peers, the messages of other servers are from earlier runs, which the watcher has passed.
+        let passed = if self.window.has_peers { 0 } else { latest };
+        let (mut time, mut examined) = (passed, 0);
         self.scan_back(
             Position::before_time(latest),
             &mut |Archived { record, .. }| {
-                // Without peers, the messages of other servers are from earlier runs.
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
                 examined += 1;
                 let is_last = is_earlier || examined == REPEATED_MAX;
-                time = match (is_earlier || self.window.has_peers, is_last) {
-                    (false, _) => latest,
-                    (true, true) => record.ts,
-                    // Messages may be lost before the oldest one.
-                    (true, false) => 0,
-                };
+                if is_earlier || is_last && self.window.has_peers {
+                    time = record.ts;
+                }
                 match is_last {
                     true => ControlFlow::Break(()),
                     false => ControlFlow::Continue(()),
                 }
             },
         )?;
-        Ok(time)
+        // The window can know of later messages that a size limit has removed from the archive.
+        let held = self.window.messages.iter().map(Position::of);
+        let lost = self.window.losses.iter();
+        let known = held.chain(lost.map(|loss| Position::new(loss.ts, loss.id())));
+        let later = known.filter(|other| other.id.server == id.server && other.id > id);
+        Ok(later.map(|other| other.ts).fold(time, u64::min))
     }
 
     /// Archived messages with the same `sent`, which a second server has accepted. The node finds those of the

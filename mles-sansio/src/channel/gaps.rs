@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{Channel, Mark, Noticed};
-use crate::api::{EntryId, NodeId};
+use crate::api::{EntryId, NodeId, Record};
 use crate::history::log::DeletionLog;
 use crate::wire::envelope::Since;
 
@@ -49,10 +49,27 @@ impl Comparison<'_> {
             };
             is_wanted && is_news
         };
-        let expired = self.channel.known_messages();
-        let mut expired = expired.filter(|it| it.ts < self.expired_before);
-        let has_expired = expired.any(|it| it.ts >= left_at && self.lacks(it.id(), it.ts));
-        self.losses().any(counts) || has_expired || self.is_unplaced() // V2.2, V2.3
+        self.losses().any(counts) || self.lacks_expired(left_at) || self.is_unplaced() // V2.2, V2.3
+    }
+
+    /// Whether the replay omits an expired message, and the client cannot have been told of that (V4.2).
+    fn lacks_expired(&self, left_at: u64) -> bool {
+        let is_omitted =
+            |record: &Record| record.ts < self.expired_before && self.lacks(record.id(), record.ts);
+        let mut omitted = self
+            .channel
+            .known_messages()
+            .filter(|record| is_omitted(record))
+            .peekable();
+        if omitted.peek().is_none() {
+            return false;
+        }
+        // A peer's message can arrive after newer ones. The client may have those from another server.
+        let mut late = self
+            .channel
+            .history
+            .arrived_after(|record| record.origin == self.own && self.covers(record.id()));
+        omitted.any(|record| record.ts >= left_at) || self.has_start && late.any(is_omitted)
     }
 
     /// Whether the archive may have messages for the client that the window lacks.

@@ -246,7 +246,8 @@ impl History {
         let oldest = self.lists[from].pop_front()?;
         self.changes += 1;
         if MESSAGES.contains(&from) {
-            self.losses.record(Mark::of_entry(&oldest.record, noticed)); // V2.1
+            let mark = Mark::of_entry(&oldest.record, noticed);
+            self.losses.record_new(mark); // V2.1
             if !oldest.is_restored {
                 self.lost_at = self.lost_at.max(oldest.inserted_at);
             }

@@ -71,6 +71,21 @@ impl Losses {
         }
     }
 
+    /// The same for a loss that has just occurred. It also advances the date of a later loss, which can be too early if a
+    /// peer did not know which messages it lacked (V4.6).
+    #[inline]
+    pub(crate) fn record_new(&mut self, mark: Mark) {
+        match self
+            .own
+            .iter_mut()
+            .rfind(|known| known.origin == mark.origin)
+        {
+            Some(known) if known.seq >= mark.seq => known.ts = known.ts.max(mark.ts),
+            Some(known) => *known = mark,
+            None => self.add_origin(mark),
+        }
+    }
+
     #[cold]
     fn add_origin(&mut self, mark: Mark) {
         let oldest = (0..self.own.len()).min_by_key(|at| self.own[*at].ts);

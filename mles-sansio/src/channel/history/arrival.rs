@@ -26,7 +26,7 @@ impl Stored {
 impl History {
     /// Records the loss of a message that the history has never had.
     pub(crate) fn record_loss(&mut self, mark: Mark) {
-        self.losses.record(mark);
+        self.losses.record_new(mark);
         if mark.noticed != Noticed::Earlier {
             self.changes += 1;
             self.lost_at = self.changes;
@@ -36,6 +36,18 @@ impl History {
     /// No lost message has a later place.
     pub(crate) fn latest_loss(&self) -> Place {
         Place::Accepted(self.lost_at)
+    }
+
+    /// The messages that have arrived after the last known entry.
+    pub(crate) fn arrived_after(
+        &self,
+        is_known: impl Fn(&Record) -> bool,
+    ) -> impl Iterator<Item = &Record> {
+        let entries = self.lists.iter().flatten();
+        let known = entries.filter(|stored| is_known(&stored.record));
+        let last = known.map(Stored::place).max();
+        self.newest_messages()
+            .filter_map(move |(place, record)| (Some(place) > last).then_some(record))
     }
 
     /// The entries that are not announcements, from the newest to the oldest in history order.

@@ -268,7 +268,8 @@ impl Feed {
             let is_kept = cx
                 .retentions
                 .as_ref()
-                .is_some_and(|it| it.kept(name).is_some());
+                .and_then(|retentions| retentions.kept(name))
+                .is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
             let channel = cx.channels.by_name(name);
             let has_message = channel.is_some_and(|it| it.history.messages().next().is_some());
             matches!(start, Start::Anywhere) && !has_message && (is_kept || !lost.has_expired)

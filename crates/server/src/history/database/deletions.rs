@@ -1,6 +1,6 @@
 //! Deletions and losses in the file.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use mles_sansio::history::Deletion;
 use mles_sansio::{Name, NodeId};
@@ -8,6 +8,8 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params};
 
 use super::Trouble;
+use crate::history::queue::{Changes, Stored};
+use crate::history::read::stored;
 
 /// The table keeps this many records, which is more than the node does (V3.7).
 const RECORDS_MAX: i64 = 60_000;
@@ -47,35 +49,41 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     Ok(())
 }
 
-/// Removes the entries before each channel's time from the window's table. It has no index, so they share one scan.
+/// Removes the entries before each channel's time from the window's table, and records the loss of their messages
+/// (V2.1). The table has no index, so the channels share one scan.
 pub(crate) fn remove_expired(
     connection: &Connection,
     cutoffs: &[(Name, u64)],
 ) -> Result<(), Trouble> {
-    let mut by_id: HashMap<i64, u64> = HashMap::new();
+    let mut by_id: HashMap<i64, (&Name, u64)> = HashMap::new();
     for (name, cutoff) in cutoffs {
         let mut select = connection.prepare_cached("SELECT id FROM channel WHERE name = ?")?;
         for id in select.query_map([&**name], |row| row.get(0))? {
-            by_id.insert(id?, *cutoff);
+            by_id.insert(id?, (name, *cutoff));
         }
     }
     if by_id.is_empty() {
         return Ok(());
     }
     let mut select = connection.prepare_cached("SELECT id, channel, ts FROM entry")?;
-    let (mut rows, mut found) = (select.query([])?, Vec::<i64>::new());
+    let (mut rows, mut found) = (select.query([])?, Vec::<(i64, &Name)>::new());
     while let Some(row) = rows.next()? {
-        if let Some(cutoff) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
+        if let Some((name, cutoff)) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
             && row.get::<_, i64>(2).is_ok_and(|ts| (ts as u64) < *cutoff)
         {
-            found.push(row.get(0)?);
+            found.push((row.get(0)?, name));
         }
     }
+    let (mut changes, mut uids) = (Changes::default(), HashSet::new());
     let mut delete = connection.prepare_cached("DELETE FROM entry WHERE id = ?")?;
-    found
-        .into_iter()
-        .try_for_each(|id| delete.execute([id]).map(drop))?;
-    Ok(())
+    for (id, name) in found {
+        let entry = stored(connection, id, name, &mut uids)?;
+        if let Some(Stored { record, .. }) = entry.filter(|entry| !entry.is_announcement()) {
+            changes.add_loss(name.clone(), record.origin, (record.seq, record.ts));
+        }
+        delete.execute([id])?;
+    }
+    record_losses(connection, &changes.losses)
 }
 
 /// Stores the number and time of the newest lost message of each channel and origin.
@@ -84,7 +92,8 @@ pub(crate) fn record_losses(
     losses: &BTreeMap<(Name, NodeId), (u64, u64)>,
 ) -> Result<(), Trouble> {
     let upsert = "INSERT INTO lost VALUES (?, ?, ?, ?) \
-                  ON CONFLICT DO UPDATE SET seq = excluded.seq, ts = excluded.ts WHERE excluded.seq > seq";
+                  ON CONFLICT DO UPDATE SET seq = excluded.seq, ts = excluded.ts \
+                  WHERE (excluded.seq, excluded.ts) > (seq, ts)";
     for ((channel, origin), (seq, ts)) in losses {
         let values = params![&**channel, origin.0.to_be_bytes(), *seq as i64, *ts as i64];
         connection.prepare_cached(upsert)?.execute(values)?;

@@ -53,6 +53,8 @@ pub(crate) struct Context {
     pub(crate) has_accepted_any: bool,
     /// The most that the clock of a peer has been ahead, in microseconds.
     pub(crate) peer_lead: u64,
+    /// Whether this run has had a link that reports no losses (V5.4).
+    pub(crate) has_plain_peer: bool,
     /// The number of requests that repair has passed to the archive.
     pub(crate) repair_requests: u64,
     /// When the expiry timer is due, if it is armed.
@@ -80,6 +82,7 @@ impl Context {
             is_replica: false,
             has_accepted_any: false,
             peer_lead: 0,
+            has_plain_peer: false,
             repair_requests: 0,
             calendar: None,
             expiry_at: None,

@@ -214,7 +214,9 @@ impl Peering {
         let wake = cx.now.mono + cx.config.peering.ping_interval;
         cx.out.timers.arm(wake, Timer::KeepAlive(conn));
         cx.peer_lead = cx.peer_lead.max(handshake.ts.saturating_sub(cx.now.unix));
-        let repairs = offers_history(cx) && cx.repairs && has_history(frame) && has_repair(frame);
+        let shares_history = offers_history(cx) && has_history(frame);
+        cx.has_plain_peer |= !shares_history;
+        let repairs = shares_history && cx.repairs && has_repair(frame);
         let link = Link {
             node_id: handshake.uid,
             dialed_peer: peer,
@@ -242,7 +244,7 @@ impl Peering {
             scan: None,
             writing: false,
             retained_bytes: 0,
-            deletions: (offers_history(cx) && has_history(frame)).then(|| DeletionSync::new(cx)),
+            deletions: shares_history.then(|| DeletionSync::new(cx)),
             names: (offers_history(cx) && has_prefixes(frame)).then(Default::default),
             repair: repairs.then(|| self.links.open_repair(cx, handshake.uid)),
             catch_ups: Default::default(),

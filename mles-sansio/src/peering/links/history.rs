@@ -9,6 +9,7 @@ use super::{Effect, Links};
 use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
 use crate::channel::Mark;
 use crate::context::Context;
+use crate::history::calendar::is_ahead;
 use crate::history::wire::HistoryFrame;
 use crate::history::{IdRange, Loss, Output};
 
@@ -89,7 +90,7 @@ impl Links {
     }
 
     /// Reports a hole to the node, unless it has the message or knows of the loss.
-    pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, loss: Loss) -> Option<()> {
+    pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, mut loss: Loss) -> Option<()> {
         let group = cx.channels.id(&loss.channel)?;
         self.channel_mut(conn, group)
             .filter(|sync| sync.accepts_messages())?;
@@ -100,6 +101,10 @@ impl Links {
         let mut known = channel.history.losses.own();
         let is_known = known.any(|it| it.origin == loss.origin && it.seq >= loss.seq);
         if !is_accepted && !is_known {
+            // V5.3: F1.6 holds back only the messages that a wrong clock has dated, and not their losses.
+            if is_ahead(loss.ts, cx.now) {
+                loss.ts = loss.ts.min(cx.now.unix.max(channel.last_ts));
+            }
             let effect = Effect::Hole(conn, group, Box::new(loss));
             self.effects.push_back(effect);
         }

@@ -134,6 +134,8 @@ impl Writer {
     }
 
     fn end(&mut self) -> Next {
+        // The next server looks for marks as soon as it has the file.
+        self.marks.lock = None;
         (self.database, self.care.standby, self.pending) = Default::default();
         self.counters.set_open(false);
         self.queue.end();

@@ -87,6 +87,7 @@ impl Writer {
         if !self.policy.is_complete() {
             return Ok(None);
         }
+        self.search_marks(now);
         if self.care.needs_adoption && self.queue.is_saved() {
             opened(&mut self.database)?.adopt_window()?;
             self.care.needs_adoption = false;

@@ -125,7 +125,6 @@ impl Writer {
                 Ok(_) => self.pending.turn.has_unknown_hole,
                 Err(trouble) => matches!(trouble, Trouble::Damaged(_)),
             };
-            // Marks that appear later belong to a server that is still running.
             if opened.is_ok() || self.care.has_unknown_loss {
                 self.pass_on_loss();
             }

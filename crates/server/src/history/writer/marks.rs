@@ -1,18 +1,24 @@
 //! Files that tell the next run that this run has lost messages (spec: V2.5, V4.6). They are empty, so that a full disk
-//! can still take them.
+//! can still take them. A server locks its own mark, because two servers overlap in a rolling update.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use mles_common::io::file::with_suffix;
 use mles_sansio::history::{self, Loss};
 use mles_sansio::{Name, NodeId};
+use rustix::fs::{FlockOperation, flock};
+use rustix::io::Errno;
 
 use super::{Writer, opened};
 use crate::Node;
 use crate::history::archive::files::PENDING;
 use crate::history::archive::folder_of;
 use crate::history::database::Trouble;
+
+/// The least time between two searches for the marks of servers that have ended meanwhile.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) struct Marks {
@@ -22,6 +28,11 @@ pub(super) struct Marks {
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,
+    /// The marks that are recorded, but could not be removed. The next start reports a gap for them.
+    stuck: Vec<PathBuf>,
+    /// Holds the lock on this run's mark.
+    pub(super) lock: Option<File>,
+    next_search: Option<Instant>,
 }
 
 impl Marks {
@@ -36,6 +47,9 @@ impl Marks {
             newest,
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
+            stuck: Vec::new(),
+            lock: None,
+            next_search: None,
         }
     }
 
@@ -44,12 +58,17 @@ impl Marks {
     }
 
     pub(super) fn set(&mut self) {
-        if !self.existing.contains(&self.own) && File::create(&self.own).is_ok() {
+        if !self.existing.contains(&self.own)
+            && let Ok(file) = File::create(&self.own)
+        {
+            // Without the lock, another server may report a needless gap.
+            let _ = flock(&file, FlockOperation::NonBlockingLockExclusive);
+            self.lock = Some(file);
             self.existing.push(self.own.clone());
         }
     }
 
-    /// Returns whether there are marks that this run has not seen.
+    /// Returns whether there are marks of ended runs that this run has not seen.
     fn find(&mut self, path: &Path) -> bool {
         let known = self.existing.len();
         // The second place is that of version 0.2.
@@ -66,6 +85,8 @@ impl Marks {
                 let mark = start.with_file_name(file.file_name());
                 if file.file_name().as_encoded_bytes().starts_with(prefix)
                     && !self.existing.contains(&mark)
+                    && !self.stuck.contains(&mark)
+                    && !is_locked(&mark)
                 {
                     self.existing.push(mark);
                 }
@@ -75,7 +96,29 @@ impl Marks {
     }
 }
 
+/// Whether the server that has left a mark still runs, and so may yet store its messages.
+fn is_locked(mark: &Path) -> bool {
+    File::open(mark).is_ok_and(|file| {
+        // On SMB it is `ACCESS`.
+        let locked = flock(file, FlockOperation::NonBlockingLockShared);
+        matches!(locked, Err(Errno::WOULDBLOCK | Errno::ACCESS))
+    })
+}
+
 impl Writer {
+    /// Records the loss of a server that has ended without having got the file. No timer calls this, because an idle
+    /// server should not wake up.
+    pub(super) fn search_marks(&mut self, now: Instant) {
+        if self.marks.next_search > Some(now) {
+            return;
+        }
+        self.marks.next_search = Some(now + SEARCH_INTERVAL);
+        if let Some(loss) = self.inherit_loss() {
+            self.queue.inbox.send(loss);
+            drop(self.queue.commit(None));
+        }
+    }
+
     /// Keeps this run's mark in place while the end of the process would lose messages without a trace.
     pub(super) fn update_marks(&mut self) {
         let is_current = self.policy.is_complete() && !self.pending.turn.has_unknown_hole;
@@ -88,7 +131,9 @@ impl Writer {
                 return;
             }
             for mark in self.marks.existing.drain(..) {
-                let _ = fs::remove_file(mark); // Otherwise the next start reports a gap.
+                if fs::remove_file(&mark).is_err() && mark.exists() {
+                    self.marks.stuck.push(mark);
+                }
             }
         } else if !self.policy.is_complete() && self.queue.has_unsaved() {
             self.marks.set();

@@ -34,6 +34,9 @@ pub(crate) mod vacuum;
 pub(crate) mod watches;
 mod window_index;
 
+/// SQLite refuses rows above 1 GB, with the same error as for a damaged row.
+const ROW_MAX: u64 = 999_000_000;
+
 /// Why a file can't be used.
 #[derive(Debug)]
 pub(crate) enum Trouble {
@@ -70,10 +73,10 @@ impl From<rusqlite::Error> for Trouble {
     fn from(error: rusqlite::Error) -> Self {
         use rusqlite::Error::{FromSqlConversionFailure, InvalidColumnType, Utf8Error};
         let why = error.to_string();
-        // SQLite has no error code for a damaged format number in the header.
+        // SQLite has no error code for a damaged format number in the header. A damaged length makes a value too big.
         let is_damage = matches!(
             error.sqlite_error_code(),
-            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase)
+            Some(ErrorCode::DatabaseCorrupt | ErrorCode::NotADatabase | ErrorCode::TooBig)
         ) || matches!(
             error,
             FromSqlConversionFailure(..) | InvalidColumnType(..) | Utf8Error(..)
@@ -274,6 +277,11 @@ impl Database {
             };
             let mut insert = self.connection.prepare_cached(insert)?;
             for (row, (stored, channel)) in entries.iter().zip(channels).enumerate() {
+                if stored.record.cost() > ROW_MAX {
+                    return Err(Trouble::Passing(
+                        "a message is too large for SQLite".to_owned(),
+                    ));
+                }
                 self.last_id += 1;
                 self.window_bytes += stored.record.cost();
                 let entry = &stored.record;

@@ -10,6 +10,8 @@ mod damage;
 mod faults;
 mod safety;
 
+pub(crate) const NOTHING_PANICS: &str = "nothing panics";
+
 #[derive(Debug)]
 pub(crate) struct Violation {
     pub(crate) property: &'static str,
@@ -25,6 +27,13 @@ impl Violation {
             reader: None,
             evidence: evidence.into(),
         }
+    }
+
+    /// Whether both violations can have the same cause. The first words of a panic identify it.
+    pub(crate) fn resembles(&self, other: &Self) -> bool {
+        let [own, others] = [self, other].map(|violation| violation.evidence.split(' ').take(2));
+        (self.property, self.reader) == (other.property, other.reader)
+            && (self.property != NOTHING_PANICS || own.eq(others))
     }
 }
 

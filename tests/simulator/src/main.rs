@@ -238,9 +238,7 @@ impl Simulator {
             std::panic::set_hook(Box::new(|_| ()));
             let smaller = shrink::shrink(plan.clone(), |plan| {
                 let verdict = world::run(plan, &self.folder, Detail::Nothing).verdict;
-                verdict.is_err_and(|next| {
-                    (next.property, next.reader) == (first.property, first.reader)
-                })
+                verdict.is_err_and(|next| next.resembles(first))
             });
             let again = run(&smaller, &self.folder, detail);
             // A port need not fail twice.

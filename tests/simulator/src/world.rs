@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::path::Path;
 
 use crate::coverage::{Coverage, Rare};
-use crate::ledger::{Ledger, Violation};
+use crate::ledger::{Ledger, NOTHING_PANICS, Violation};
 use crate::machine::Clock;
 use crate::plan::{Plan, Properties, SECOND, Setup, Time, seconds};
 use crate::port::Port;
@@ -147,7 +147,7 @@ fn execute(
         };
         let text = panic.downcast_ref::<String>().map(String::as_str);
         Err(Violation::new(
-            "nothing panics",
+            NOTHING_PANICS,
             text.or(panic.downcast_ref().copied()).unwrap_or_default(),
         ))
     });

@@ -8,7 +8,7 @@ use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
 use crate::feed::{self, Cursor, Scope};
 use crate::wire::auth::Auth;
 use crate::wire::envelope::Request;
-use crate::wire::json::{Value, escape};
+use crate::wire::json::{Value, escape, escaped};
 use crate::wire::{auth, device, json, push, replay};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
@@ -247,7 +247,12 @@ pub fn announces(frame: &Frame, uid: &str, channel: &str) -> bool {
     frame.kind == Kind::Text
         && frame.payload.len() >= least
         && frame.payload.starts_with(OPEN.as_bytes())
-        && frame.payload == canonical(uid, channel)
+        && [&escaped(uid), BETWEEN, &escaped(channel), CLOSE]
+            .iter()
+            .try_fold(&frame.payload[OPEN.len()..], |rest, part| {
+                rest.strip_prefix(part.as_bytes())
+            })
+            .is_some_and(<[u8]>::is_empty)
 }
 
 const OPEN: &str = r#"{"uid":""#;

@@ -89,6 +89,14 @@ impl History {
 
     /// Pins an evicted entry to the first replay that contains it: the first one after `since`.
     pub(super) fn pin(&mut self, since: u64, pinned: Pinned) {
+        // Most entries are newer than all unfinished replays.
+        if self
+            .replays
+            .last_key_value()
+            .is_none_or(|(started_at, _)| *started_at <= since)
+        {
+            return;
+        }
         let holders = (Bound::Excluded(since), Bound::Included(pinned.removed_at));
         if let Some((&started_at, replay)) = self.replays.range_mut(holders).next() {
             self.pinned_cost += pinned.cost;

@@ -84,12 +84,14 @@ impl Node {
             .channels
             .by_name(name)
             .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
-        let noticed = match cx.retentions.is_some() && record.origin != cx.node_id && !is_known {
+        let is_foreign = cx.retentions.is_some() && record.origin != cx.node_id;
+        let noticed = match is_foreign && !is_known {
             true => self.noticed_in_store(name),
             false => Noticed::Earlier,
         };
         self.restore_entry(name, record, noticed);
-        if noticed != Noticed::Earlier {
+        // The entry may have come from a peer first, while the other server was serving feeds.
+        if is_foreign && self.cx.has_accepted_any {
             self.sessions.doubt_order_of_arrival(&self.cx);
         }
         if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {

@@ -221,8 +221,8 @@ fn dates_are_corrected_in_the_file() {
     let correction = DateCorrection {
         channel: "room".into(),
         latest_right: room[2].ts,
-        ahead: room[4].ts - room[2].ts,
-        floor: room[1].ts,
+        ahead: room[4].ts - room[2].ts + HOUR,
+        floor: room[1].ts - HOUR,
     };
     for entry in &mut room {
         entry.ts = correction.apply(entry.ts);

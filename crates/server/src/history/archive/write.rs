@@ -10,6 +10,7 @@ use super::Omissions;
 use super::files::{FileId, Files};
 use super::senders::Runs;
 use crate::history::database::Trouble;
+use crate::history::database::dates::latest_archived;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
 pub(crate) const ROW_COST: i64 = 100;
@@ -188,7 +189,10 @@ impl<'a> Tables<'a> {
 
     /// Records that any channel may lack messages from before now, or up to `latest` if that is later.
     pub(super) fn add_unknown_hole(&self, latest: Option<u64>) -> Result<(), Trouble> {
-        let (server, number) = (0, self.now.max(latest.unwrap_or(0)));
+        // The lost messages follow the stored ones, whose dates may not be corrected yet. A damaged archive gets the hole
+        // all the same.
+        let stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
+        let (server, number) = (0, self.now.max(stored).max(latest.unwrap_or(0)));
         self.insert_hole(
             ALL_CHANNELS,
             HoleKind::Missed,

@@ -97,7 +97,8 @@ pub(crate) fn correct_archive(
     )
 }
 
-/// Does what [`DateCorrection::apply`] does. In the condition `rows`, `?4` is the channel's name.
+/// Does what [`DateCorrection::apply`] does, but leaves no date ahead of the clock: the file can contain later dates
+/// than the node has read so far. In the condition `rows`, `?4` is the channel's name.
 fn correct(
     connection: &Connection,
     correction: &DateCorrection,
@@ -108,7 +109,7 @@ fn correct(
     let [ahead, latest, floor] =
         [correction.ahead, correction.latest_right, correction.floor].map(|micros| micros as i64);
     let update = format!(
-        "UPDATE {table} SET {column} = max(min({column} - ?1, ?2), ?3) WHERE {column} > ?2 AND {rows}"
+        "UPDATE {table} SET {column} = max(min({column} - ?1, ?2 - {HOUR}), ?3) WHERE {column} > ?2 AND {rows}"
     );
     connection.execute(&update, params![ahead, latest, floor, &*correction.channel])?;
     Ok(())

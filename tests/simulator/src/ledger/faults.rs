@@ -51,14 +51,17 @@ impl Ledger<'_> {
 
     /// Whether neither a fault nor a limit can have made an archive lose messages up to a time.
     pub(super) fn is_calm_until(&self, time: Time) -> bool {
-        let limits = self.setup.limits;
-        let fits_backlog = self.bytes < (32 << 20) >> limits.scale;
-        fits_backlog
-            && limits.archive_bytes.is_none()
+        self.fits_backlog()
+            && self.setup.limits.archive_bytes.is_none()
             && !self
                 .steps
                 .iter()
                 .any(|step| step.at <= time && step.action.causes_doubt())
+    }
+
+    /// Whether all messages so far could wait for the archive at once.
+    pub(crate) fn fits_backlog(&self) -> bool {
+        self.bytes < (32 << 20) >> self.setup.limits.scale
     }
 
     /// Whether nothing so far gives a sender a reason to warn its user.

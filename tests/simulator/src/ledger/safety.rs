@@ -152,14 +152,18 @@ impl Ledger<'_> {
         Ok(())
     }
 
-    /// Whether a server without an archive may have forgotten the channel, and has got the message from a peer again.
+    /// Whether a server without older messages may have forgotten the channel, and has got the message from a peer again.
     fn is_supplied_again(&self, delivery: &Delivery) -> bool {
         let copies = self.messages[delivery.message].copies.iter();
         let receipts = copies
             .filter(|copy| copy.id == delivery.id)
             .flat_map(|copy| &copy.receipts);
+        // V5.6: an archive with only the latest message does not tell peers what it has had.
+        let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
         let mut unkept = receipts.filter(|receipt| {
-            receipt.server == delivery.server && !receipt.is_kept && receipt.at <= delivery.at
+            receipt.server == delivery.server
+                && (!receipt.is_kept || keep == "latest")
+                && receipt.at <= delivery.at
         });
         self.setup.limits.history_bytes < 1 << 20 && unkept.nth(1).is_some()
     }

@@ -16,7 +16,8 @@ pub const NEEDS: &[(&str, &str)] = &[
     ),
     (
         "L3.1/has-a-bound",
-        "L2.4 L2.5 L2.6 L2.7 L3.3 L3.4 X1.1/4008-lagging X1.2/4008-lagging X1.3/4008-lagging",
+        "L2.4 L2.5 L2.6 L2.7/prefix-of-live-messages L2.7/prefix-of-replay-and-live-messages L3.3 L3.4 \
+         X1.1/4008-lagging X1.2/4008-lagging X1.3/4008-lagging",
     ),
     // These cases turn a link to become the server's upstream.
     (

@@ -52,8 +52,8 @@ pub(crate) const DIALERS: Kind = Kind {
     },
     mutants: dialers::mutants,
     silent: [
-        "(unset MLES_PEER MLES_BRIDGE; RIGHT) & wait",
-        "(unset MLES_PEER MLES_BRIDGE; RIGHT) & exec bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_PEER##*:}; cat <&3'",
+        "(unset MLES_PEER MLES_PEERS_FILE MLES_BRIDGE; RIGHT) & wait",
+        "(unset MLES_PEER MLES_PEERS_FILE MLES_BRIDGE; RIGHT) & exec bash -c 'exec 3<>/dev/tcp/127.0.0.1/${MLES_PEER##*:}; cat <&3'",
     ],
     subject: Subject::Dialer,
 };

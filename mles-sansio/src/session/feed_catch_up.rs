@@ -143,7 +143,14 @@ impl FeedProgress {
             return (Vec::new(), true);
         }
         let has_failed = fetched.progress == Progress::Failed;
-        let archive = fetched.feed.map(|batch| *batch).unwrap_or_default();
+        let mut archive = fetched.feed.map(|batch| *batch).unwrap_or_default();
+        let last = archive
+            .messages
+            .last()
+            .filter(|_| archive.has_more)
+            .map(|(key, _)| key.clone());
+        // After a timeout, this can be the answer to an earlier request.
+        archive.messages.retain(|(key, _)| *key > self.after);
         let lost = self
             .losses(cx, feed, &sources, false)
             .into_iter()
@@ -167,15 +174,10 @@ impl FeedProgress {
         let mut frames = Vec::from_iter(self.opening(cx, &sources, &archive));
         // The answer may lack a message that was both accepted and evicted after the request.
         let is_outdated = !has_failed && !evicted.iter().map(|loss| &loss.id).eq(known_losses);
-        let last = archive
-            .messages
-            .last()
-            .filter(|_| archive.has_more)
-            .map(|(key, _)| key.clone());
         let horizon = last
             .into_iter()
             .chain(is_outdated.then(|| FeedKey::before_time(self.asked_at)))
-            .chain(late)
+            .chain(late.filter(|_| !has_failed))
             .min();
         let mut bytes = 0;
         for (key, message) in self.merge(&sources, archive, horizon.as_ref(), arrived_from) {

@@ -87,8 +87,16 @@ pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
 }
 
 fn is_plain(text: &str) -> bool {
-    text.bytes()
-        .all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\')
+    /// Whether each byte needs an escape. One lookup is cheaper than three comparisons.
+    const IS_SPECIAL: [bool; 256] = {
+        let (mut table, mut byte) = ([false; 256], 0);
+        while byte < table.len() {
+            table[byte] = matches!(byte as u8, ..b' ' | b'"' | b'\\');
+            byte += 1;
+        }
+        table
+    };
+    !text.bytes().any(|byte| IS_SPECIAL[usize::from(byte)])
 }
 
 /// Parses a text that is one JSON object. Returns the values of the members with these names.

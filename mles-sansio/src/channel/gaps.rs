@@ -53,7 +53,7 @@ impl Comparison<'_> {
     }
 
     /// Whether the replay omits an expired message, and the client cannot have been told of that (V4.2).
-    fn lacks_expired(&self, left_at: u64) -> bool {
+    pub(crate) fn lacks_expired(&self, left_at: u64) -> bool {
         let is_omitted =
             |record: &Record| record.ts < self.expired_before && self.lacks(record.id(), record.ts);
         let mut omitted = self

@@ -227,6 +227,9 @@ impl Sessions {
             Progress::Behind if is_patient => (!lacking.is_empty(), true),                // V4.3
             Progress::Behind | Progress::Failed => (false, lacking.is_empty()),
         };
+        // An archive that is behind does not know of the newest messages, which can have expired all the same.
+        let is_complete =
+            is_complete && (fetched.progress == Progress::End || !window.lacks_expired(0));
         // The last batch counts in the budget of the history, so a large one is not the last.
         let bytes: u64 = fetched
             .messages

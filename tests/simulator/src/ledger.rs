@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::plan::{EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
+use crate::plan::{Action, EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
 
 pub(crate) mod archives;
 mod completeness;
@@ -98,6 +98,8 @@ pub(crate) struct Ledger<'a> {
     readers: Vec<Reader>,
     /// Exception 4: a server that starts with a wrong clock, and with nothing stored, believes that clock.
     pub(crate) may_trust_wrong_clock: bool,
+    /// Whether a server has been down for so long that it can't confirm its clock.
+    has_long_downtime: bool,
     pub(crate) has_loss_on_link: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
@@ -206,6 +208,7 @@ impl<'a> Ledger<'a> {
             bytes: 0,
             readers: Vec::new(),
             may_trust_wrong_clock: false,
+            has_long_downtime: false,
             has_loss_on_link: false,
             revoked_at: None,
             audit_at: None,
@@ -213,6 +216,7 @@ impl<'a> Ledger<'a> {
     }
 
     pub(crate) fn note_step(&mut self, step: Step) {
+        self.may_trust_wrong_clock |= self.has_long_downtime && step.action == Action::ClockAhead;
         self.steps.push(step);
     }
 

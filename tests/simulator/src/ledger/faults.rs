@@ -159,6 +159,14 @@ impl Ledger<'_> {
             .is_some_and(|backup| backup.at + HOUR < now && self.has_wrong_clock_at(backup.at));
     }
 
+    /// Exception 4: an idle server stores no time, so a crash makes its idle time look like downtime.
+    pub(crate) fn note_crash(&mut self, server: usize, now: Time) {
+        let copies = self.messages.iter().flat_map(|message| &message.copies);
+        let mut receipts = copies.flat_map(|copy| &copy.receipts);
+        let is_recent = |receipt: &Receipt| receipt.server == server && now < receipt.at + HOUR;
+        self.has_long_downtime |= HOUR < now && !receipts.any(is_recent);
+    }
+
     /// Whether a server's settings let nothing of a channel expire in a run.
     pub(super) fn keeps_all(&self, server: usize, channel: usize) -> bool {
         let keep = self.setup.servers[server].keep[channel];

@@ -160,6 +160,7 @@ impl World<'_> {
         for process in self.processes_of(server) {
             self.kill_process(process, if is_power_cut { step.lasts } else { 0 });
         }
+        self.ledger.note_crash(server, self.now());
         // These are the times that the manual promises.
         let (span, amnesia) = if is_power_cut {
             (10 * SECOND, Amnesia::Disk)

@@ -16,7 +16,7 @@ use crate::history::location::{explain, target};
 use crate::history::read::{Order, read_only};
 
 /// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged,
-/// `restore` gets what SQLite can still read.
+/// [`read_damaged`] gets the rest.
 pub(crate) fn open(
     path: &Path,
     patience: Duration,
@@ -26,6 +26,7 @@ pub(crate) fn open(
     let opened = Database::open(path, patience, machine).and_then(|database| {
         // Only a running server has no patience. Its clients and peers must learn of a loss before any later message.
         if patience.is_zero() {
+            database.read(Order::Written, &mut drop)?; // Damage is such a loss.
             database.read_losses(restore)?;
             database.read(Order::Dated, restore)?;
         } else {
@@ -34,17 +35,13 @@ pub(crate) fn open(
         Ok(database)
     });
     match opened {
-        Err(Trouble::Damaged(why)) => {
-            read_damaged(path, restore);
-            Err(Trouble::Damaged(why))
-        }
         Err(Trouble::Passing(why)) => Err(Trouble::Passing(inaccessible(path).unwrap_or(why))),
         opened => opened,
     }
 }
 
 /// Restores the readable entries. The last skipped number of each channel and origin counts as a loss.
-fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
+pub(crate) fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
     let mut sources: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
     let _ = read_only(path, &mut |input| {
         if let Input::Restore { channel, record } = &input {
@@ -115,6 +112,9 @@ pub(crate) fn open_first(
     restore(history::Input::EnableFeeds.into());
     restore(history::Input::EnableReports.into());
     let opened = open(path, HANDOVER_TIMEOUT, machine, &mut restore);
+    if let Err(Trouble::Damaged(_)) = opened {
+        read_damaged(path, &mut restore);
+    }
     let opened = opened.and_then(|database| database.drop_forgotten().map(|()| database));
     if let Err(Trouble::InUse | Trouble::Passing(_)) = &opened
         && !is_remote(path)

@@ -7,10 +7,10 @@ use mles_sansio::{BATCH, Input, history};
 
 use super::{TRIM_MIN, Writer, opened};
 use crate::history::backlog::WriterState;
-use crate::history::database::{Database, Trouble};
+use crate::history::database::Trouble;
 use crate::history::queue::Waiting;
 use crate::history::recorder::HOUR;
-use crate::history::restore::open;
+use crate::history::restore::{open, read_damaged};
 use crate::inbox::Message;
 
 #[derive(Debug, Default)]
@@ -119,7 +119,8 @@ impl Writer {
             if self.care.has_unknown_loss {
                 self.pass_on_loss();
             }
-            let opened = self.open();
+            let opened = self
+                .restore(|restore| open(&self.path, Duration::ZERO, &self.queue.machine, restore));
             self.care.has_unknown_loss |= match &opened {
                 // In the node, the file's older loss has just replaced the one that waits for its commit.
                 Ok(_) => self.pending.turn.has_unknown_hole,
@@ -127,6 +128,9 @@ impl Writer {
             };
             if opened.is_ok() || self.care.has_unknown_loss {
                 self.pass_on_loss();
+            }
+            if let Err(Trouble::Damaged(_)) = opened {
+                self.restore(|restore| read_damaged(&self.path, restore));
             }
             self.database = Some(opened?);
         }
@@ -139,26 +143,21 @@ impl Writer {
         }
     }
 
-    /// Opens the file after the start of the server, and passes what it has to the node.
-    fn open(&self) -> Result<Database, Trouble> {
+    /// Passes what `reader` finds in the file to the running node.
+    fn restore<T>(&self, reader: impl FnOnce(&mut dyn FnMut(Input)) -> T) -> T {
         let mut read = 0;
-        let opened = open(
-            &self.path,
-            Duration::ZERO,
-            &self.queue.machine,
-            &mut |input| {
-                read += usize::from(matches!(input, Input::Restore { .. }));
-                self.queue.inbox.send(input);
-                if read > 0 && read % BATCH == 0 {
-                    self.queue.wait_for_node();
-                }
-            },
-        );
+        let result = reader(&mut |input| {
+            read += usize::from(matches!(input, Input::Restore { .. }));
+            self.queue.inbox.send(input);
+            if read > 0 && read % BATCH == 0 {
+                self.queue.wait_for_node();
+            }
+        });
         if read > 0 {
             self.queue.wait_for_node();
             let path = self.path.display();
             tracing::info!("--history-file: read {read} messages from '{path}'");
         }
-        opened
+        result
     }
 }

@@ -41,7 +41,7 @@ impl Node {
         let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
         let former = channels.forgotten.of_all_channels;
         // The same loss gets a later date if its run may have ended only after the start of this one.
-        let same = former.filter(|former| former.origin == mark.origin);
+        let same = former.filter(|former| former.origin == mark.origin && former.seq >= mark.seq);
         if same.is_some_and(|same| same.ts >= mark.ts) {
             return;
         }

@@ -33,6 +33,8 @@ pub(super) struct Marks {
     /// Holds the lock on this run's mark.
     pub(super) lock: Option<File>,
     next_search: Option<Instant>,
+    /// The number of the loss that stands for the marks. Readers are told again when it rises.
+    number: u64,
 }
 
 impl Marks {
@@ -50,6 +52,7 @@ impl Marks {
             stuck: Vec::new(),
             lock: None,
             next_search: None,
+            number: 0,
         }
     }
 
@@ -58,12 +61,14 @@ impl Marks {
     }
 
     pub(super) fn set(&mut self) {
-        if !self.existing.contains(&self.own)
+        // Another server may have removed the mark before it was locked.
+        if (self.lock.is_none() || !self.own.exists())
             && let Ok(file) = File::create(&self.own)
         {
             // Without the lock, another server may report a needless gap.
             let _ = flock(&file, FlockOperation::NonBlockingLockExclusive);
             self.lock = Some(file);
+            self.existing.retain(|mark| *mark != self.own);
             self.existing.push(self.own.clone());
         }
     }
@@ -77,14 +82,15 @@ impl Marks {
             folder_of(path).join(PENDING).join("incomplete-"),
         ] {
             let prefix = start.file_name().unwrap_or_default().as_encoded_bytes();
-            for file in fs::read_dir(start.with_file_name("."))
+            for name in fs::read_dir(start.with_file_name("."))
                 .into_iter()
                 .flatten()
                 .flatten()
+                .map(|file| file.file_name())
+                .filter(|name| name.as_encoded_bytes().starts_with(prefix))
             {
-                let mark = start.with_file_name(file.file_name());
-                if file.file_name().as_encoded_bytes().starts_with(prefix)
-                    && !self.existing.contains(&mark)
+                let mark = start.with_file_name(name);
+                if !self.existing.contains(&mark)
                     && !self.stuck.contains(&mark)
                     && !is_locked(&mark)
                 {
@@ -130,6 +136,7 @@ impl Writer {
             {
                 return;
             }
+            self.marks.lock = None;
             for mark in self.marks.existing.drain(..) {
                 if fs::remove_file(&mark).is_err() && mark.exists() {
                     self.marks.stuck.push(mark);
@@ -143,14 +150,16 @@ impl Writer {
     /// If another run or a damaged file has lost messages, the next commit records that. Returns the same news for the node.
     pub(super) fn inherit_loss(&mut self) -> Option<history::Input> {
         let has_unknown_loss = std::mem::take(&mut self.care.has_unknown_loss);
-        if !self.marks.find(&self.path) && !has_unknown_loss {
+        let has_new_marks = self.marks.find(&self.path);
+        if !has_new_marks && !has_unknown_loss {
             return None;
         }
+        self.marks.number = (self.marks.number + u64::from(has_new_marks)).max(1);
         // No node has this origin, so no client covers the loss.
         let loss = Loss::new(
             Name::default(),
             NodeId(!self.marks.node.0),
-            1,
+            self.marks.number,
             self.queue.machine.unix().max(self.marks.newest + 1),
         );
         self.pending.turn.has_unknown_hole = true;

@@ -309,7 +309,7 @@ impl Feed {
     }
 }
 
-/// Whether an earlier run may have removed expired messages after a cursor. Only the archive has a record of those.
+/// Whether an earlier run may have removed expired messages after a cursor. Earlier versions have recorded those only in the archive.
 fn may_have_expired(cx: &Context, cursor: Cursor) -> bool {
     let mut rules = cx.retentions.iter().flat_map(|rules| rules.iter());
     cursor.ts() < cx.wall_clock.started

@@ -252,6 +252,11 @@ fn forget_empty_channels(tables: &Tables<'_>) -> Result<(), Trouble> {
         &format!("DELETE FROM hole WHERE channel IN ({empty})"),
         recent,
     )?;
+    // Otherwise the next start would turn the window's losses into holes again.
+    tables.execute(
+        &format!("DELETE FROM lost WHERE channel IN (SELECT name FROM kept WHERE id IN ({empty})) AND ts <= ?1"),
+        recent,
+    )?;
     tables
         .execute(&format!("DELETE FROM kept WHERE id IN ({empty})"), recent)
         .map(drop)

@@ -53,8 +53,8 @@ pub(crate) struct Context {
     pub(crate) has_accepted_any: bool,
     /// The most that the clock of a peer has been ahead, in microseconds.
     pub(crate) peer_lead: u64,
-    /// Whether this run has had a link that reports no losses (V5.4).
-    pub(crate) has_plain_peer: bool,
+    /// Whether all links of this run have carried losses (V5.3). `None` before the first link.
+    pub(crate) links_report_losses: Option<bool>,
     /// The number of requests that repair has passed to the archive.
     pub(crate) repair_requests: u64,
     /// When the expiry timer is due, if it is armed.
@@ -82,7 +82,7 @@ impl Context {
             is_replica: false,
             has_accepted_any: false,
             peer_lead: 0,
-            has_plain_peer: false,
+            links_report_losses: None,
             repair_requests: 0,
             calendar: None,
             expiry_at: None,

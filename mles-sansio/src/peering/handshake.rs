@@ -215,7 +215,7 @@ impl Peering {
         cx.out.timers.arm(wake, Timer::KeepAlive(conn));
         cx.peer_lead = cx.peer_lead.max(handshake.ts.saturating_sub(cx.now.unix));
         let shares_history = offers_history(cx) && has_history(frame);
-        cx.has_plain_peer |= !shares_history;
+        *cx.links_report_losses.get_or_insert(true) &= shares_history;
         let repairs = shares_history && cx.repairs && has_repair(frame);
         let link = Link {
             node_id: handshake.uid,

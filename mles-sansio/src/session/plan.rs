@@ -198,7 +198,9 @@ impl Plan {
             has_start: self.last().is_some() || self.start().is_some(),
             expired_before: self.expired_before,
             remembers_losses: cx.config.store_history
-                && !cx.has_plain_peer
+                && cx
+                    .links_report_losses
+                    .unwrap_or(!cx.config.peering.takes_peers())
                 && cx.channels.forgotten.is_inherited
                 && cx.channels.forgotten.earlier.is_none(),
             has_joined_before: joined.is_some(),

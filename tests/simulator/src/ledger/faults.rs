@@ -51,7 +51,7 @@ impl Ledger<'_> {
 
     /// Whether neither a fault nor a limit can have made an archive lose messages up to a time.
     pub(super) fn is_calm_until(&self, time: Time) -> bool {
-        self.fits_backlog()
+        self.bytes < self.backlog_limit()
             && self.setup.limits.archive_bytes.is_none()
             && !self
                 .steps
@@ -59,9 +59,19 @@ impl Ledger<'_> {
                 .any(|step| step.at <= time && step.action.causes_doubt())
     }
 
-    /// Whether all messages so far could wait for the archive at once.
-    pub(crate) fn fits_backlog(&self) -> bool {
-        self.bytes < (32 << 20) >> self.setup.limits.scale
+    fn backlog_limit(&self) -> usize {
+        (32 << 20) >> self.setup.limits.scale
+    }
+
+    /// Whether more was sent since the last commit than may wait for the archive.
+    pub(crate) fn may_overflow_backlog(&self, now: Time) -> bool {
+        let steps = self.steps.iter();
+        let recent =
+            steps.filter(|step| step.action <= Action::Finish && now < step.at + 2 * SECOND);
+        recent
+            .map(|step| step.count * (step.size + 150))
+            .sum::<usize>()
+            >= self.backlog_limit()
     }
 
     /// Whether nothing so far gives a sender a reason to warn its user.

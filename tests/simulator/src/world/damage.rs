@@ -76,7 +76,7 @@ impl World<'_> {
         let machine = &self.processes[process].threads.machine;
         let is_slow =
             machine.has(|state| state.slow_disk.max(state.stalled_disk).max(state.low_space));
-        let is_slow = is_slow || !self.ledger.fits_backlog();
+        let is_slow = is_slow || self.ledger.may_overflow_backlog(self.now());
         if !had_errors && !is_slow && machine.has(|state| state.full_disk) {
             self.expect_error(process, "store a message");
         }

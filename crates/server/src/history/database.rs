@@ -310,7 +310,7 @@ impl Database {
         Ok(())
     }
 
-    /// Corrects the dates of a channel as [`DateCorrection::apply`] does.
+    /// Corrects the dates in the window's tables.
     pub(crate) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
         dates::correct_window(&self.connection, correction)
     }

@@ -97,7 +97,7 @@ pub(crate) fn correct_archive(
     )
 }
 
-/// Does what [`DateCorrection::apply`] does, but leaves no date ahead of the clock: the file can contain later dates
+/// Does what [`DateCorrection::apply`] does, but with the clock as the upper limit: the file can contain later dates
 /// than the node has read so far. In the condition `rows`, `?4` is the channel's name.
 fn correct(
     connection: &Connection,

@@ -49,8 +49,8 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     Ok(())
 }
 
-/// Removes the entries before each channel's time from the window's table, and records the loss of their messages
-/// (V2.1). The table has no index, so the channels share one scan.
+/// Removes the entries before each channel's time from the window's table, and records their messages as lost.
+/// The table has no index, so the channels share one scan.
 pub(crate) fn remove_expired(
     connection: &Connection,
     cutoffs: &[(Name, u64)],
@@ -92,8 +92,8 @@ pub(crate) fn record_losses(
     losses: &BTreeMap<(Name, NodeId), (u64, u64)>,
 ) -> Result<(), Trouble> {
     let upsert = "INSERT INTO lost VALUES (?, ?, ?, ?) \
-                  ON CONFLICT DO UPDATE SET seq = excluded.seq, ts = excluded.ts \
-                  WHERE (excluded.seq, excluded.ts) > (seq, ts)";
+                  ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq), ts = excluded.ts \
+                  WHERE excluded.seq > seq OR excluded.ts > ts";
     for ((channel, origin), (seq, ts)) in losses {
         let values = params![&**channel, origin.0.to_be_bytes(), *seq as i64, *ts as i64];
         connection.prepare_cached(upsert)?.execute(values)?;

@@ -91,7 +91,11 @@ impl Changes {
         let key = (channel, origin);
         if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {
             let known = self.losses.entry(key).or_default();
-            *known = newest.max(*known);
+            *known = match newest.0 > known.0 {
+                true => newest,
+                // A peer can give a loss a date that is too early (V4.6).
+                false => (known.0, known.1.max(newest.1)),
+            };
         }
     }
 

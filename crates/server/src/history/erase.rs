@@ -8,6 +8,7 @@ use mles_sansio::{EntryId, Event, Kind, Name, Record, Sent, header};
 
 use crate::Node;
 use crate::history::progress::{OnProgress, Progress};
+use crate::history::recorder::HOUR;
 use crate::history::shared::History;
 
 /// Deletions that the node applies at once.
@@ -185,7 +186,16 @@ impl Eraser {
             is_complete = commits
                 .iter()
                 .all(|it| self.0.machine.receive(it, COMMIT_TIMEOUT).is_ok());
-            let found = reader.select(filter, &mut |message| selection.add(filter, &message));
+            // A file that can't be written may lack a correction of its dates, so old messages would look recent.
+            let latest_right = match is_complete || filter.since.is_none() {
+                true => u64::MAX,
+                false => self.0.machine.unix() + HOUR,
+            };
+            let found = reader.select(filter, &mut |message| {
+                if message.ts <= latest_right {
+                    selection.add(filter, &message);
+                }
+            });
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
         }
         Ok((selection, is_complete))

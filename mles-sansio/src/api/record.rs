@@ -4,7 +4,7 @@ use core::fmt;
 use core::num::NonZeroU64;
 use core::ops::Deref;
 
-use super::digits::Digits;
+use super::digits::{Digits, parse_hex};
 use crate::api::Entry;
 use crate::api::limits::NUMBER_MAX;
 
@@ -52,7 +52,7 @@ impl EntryId {
     /// Parses the written form.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (server, number) = parse_pair(text, 12)?;
+        let (server, number) = parse_pair::<12>(text)?;
         let number = number.get();
         Some(Self { server, number })
     }
@@ -86,7 +86,7 @@ impl Sent {
     /// Parses the written form.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (sender, number) = parse_pair(text, 16)?;
+        let (sender, number) = parse_pair::<16>(text)?;
         Some(Self { sender, number })
     }
 
@@ -102,16 +102,16 @@ impl fmt::Display for Sent {
     }
 }
 
-/// Parses `width` lower-case hexadecimal digits, a dot, and a number below 2^53.
-fn parse_pair(text: &str, width: usize) -> Option<(u64, NonZeroU64)> {
-    let (hex, rest) = text.split_at_checked(width)?;
-    let decimal = rest.strip_prefix('.')?;
-    // Hashes are random, so a branch for each digit would be mispredicted.
-    let (mut name, mut is_valid) = (0, decimal.len() <= 16 && !decimal.starts_with('+'));
-    for digit in hex.bytes() {
-        is_valid &= digit.is_ascii_digit() | (b'a'..=b'f').contains(&digit);
-        name = name << 4 | u64::from((digit & 15) + 9 * (digit >> 6));
-    }
-    let number: NonZeroU64 = decimal.parse().ok()?;
-    (is_valid && number.get() < NUMBER_MAX).then_some((name, number))
+/// Parses `WIDTH` lower-case hexadecimal digits, a dot, and a number below 2^53.
+fn parse_pair<const WIDTH: usize>(text: &str) -> Option<(u64, NonZeroU64)> {
+    let (hex, rest) = text.as_bytes().split_first_chunk::<WIDTH>()?;
+    let decimal = rest
+        .strip_prefix(b".")
+        .filter(|decimal| decimal.len() <= 16)?;
+    let number = decimal.iter().try_fold(0, |number, digit| {
+        digit
+            .is_ascii_digit()
+            .then(|| 10 * number + u64::from(digit - b'0'))
+    })?;
+    parse_hex(hex).zip(NonZeroU64::new(number).filter(|_| number < NUMBER_MAX))
 }

@@ -120,7 +120,9 @@ pub(crate) fn open_first(
         && !is_remote(path)
     {
         // It is read again when it can be written.
-        let _ = read_only(path, &mut restore);
+        if let Err(Trouble::Damaged(_)) = read_only(path, &mut restore) {
+            read_damaged(path, &mut restore);
+        }
     }
     // A file that is new or unreadable has no trusted time.
     restore(

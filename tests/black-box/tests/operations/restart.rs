@@ -175,12 +175,14 @@ fn listeners_follow_the_settings(binary: &Binary) {
         socket.display()
     );
     let it = Operated::launch(binary, folder, Launch::new(binary), (&settings, ""));
-    // Each listener's thread opens /dev/null as a spare descriptor, possibly after the restart has been reported.
+    // Each listener's thread opens /dev/null as a spare descriptor, and the check of the history opens the database
+    // and its log. Both may happen after the restart has been reported.
+    let late = ["/dev/null", "history.db", "history.db-wal"];
     let descriptors = || {
         fs::read_dir(format!("/proc/{}/fd", it.server.id()))
             .unwrap()
             .filter_map(|entry| fs::read_link(entry.ok()?.path()).ok())
-            .filter(|target| target.as_os_str() != "/dev/null")
+            .filter(|target| !late.iter().any(|name| target.ends_with(name)))
             .count()
     };
     it.output("restart");

@@ -124,7 +124,8 @@ pub enum Input {
         /// Whether to copy all kept channels from the upstream, and not only those that are used here.
         is_replica: bool,
     },
-    /// The archive may have lost messages or payloads, so it has to be compared with the peers soon.
+    /// The archive may have lost messages or payloads, or is usable again, so it has to be compared with
+    /// the peers soon.
     Repair,
     /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
     RepairLater,

@@ -62,7 +62,10 @@ impl Node {
                 Purpose::Foreign => {}
             },
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
-            Input::Repair => self.peering.links.schedule_repair(&self.cx, None),
+            Input::Repair => {
+                self.peering.links.repeat_surveys(&mut self.cx);
+                self.peering.links.schedule_repair(&self.cx, None);
+            }
             Input::RepairLater => self.peering.links.repeat_repairs(&self.cx),
             Input::Offer(channel) => self
                 .peering

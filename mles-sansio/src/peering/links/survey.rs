@@ -1,6 +1,7 @@
 //! Asks the archive what it has of a channel, before the channel is joined on a link (spec: V5.6).
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Links;
@@ -58,6 +59,20 @@ impl Links {
                 link.note_losses(cx, group);
                 let start = channel.archive_start(is_upper_end);
                 Ok(start.map(|it| it.max(keep.expired_before(cx.now.unix))))
+            }
+        }
+    }
+
+    /// Surveys the channels that were joined while the archive could not be read. Otherwise a message
+    /// that a peer sends again would count as new, although the archive has it.
+    pub(crate) fn repeat_surveys(&mut self, cx: &mut Context) {
+        let links = self.by_conn.iter();
+        let joined = links.flat_map(|(conn, link)| link.channels.keys().map(|it| (*conn, *it)));
+        for (conn, group) in Vec::from_iter(joined) {
+            let state = cx.channels.get(group).map(|channel| channel.survey);
+            if let Some(SurveyState::Due | SurveyState::Failed) = state {
+                cx.channels.update(group, |it| it.survey = SurveyState::Due);
+                _ = self.prepare_start(cx, (conn, group), false);
             }
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
-use mles_sansio::history::Copies;
+use mles_sansio::history::{Copies, Input};
 
 use crate::history::archive::readers::Readers;
 use crate::history::backlog::{MISSED_MAX, Missed, Turn, WriterState};
@@ -211,6 +211,8 @@ impl Writer {
             database.fill_holes(missed)?;
             self.commit()?;
             self.missed_kept = None;
+            // Holes may end earlier now, and a comparison that is under way has asked about the old ends.
+            self.queue.inbox.send(Input::Repair); // V9.3
         }
         let is_large = opened(&mut self.database)?.is_large();
         self.succeed(is_large)

@@ -30,7 +30,7 @@ pub use input::Input;
 pub use key::Key;
 pub use notice::{BridgeTrouble, LagCause, Notice, Parting, Stats, Trouble};
 pub use output::{CloseReason, Output, Outputs};
-pub use record::{EntryId, Record, Sent};
+pub use record::{EntryId, Record, Sent, parse_stored_sent};
 pub use seed::{NodeId, Seed};
 pub use timer::Timer;
 pub use violation::{Closing, Violation};

@@ -52,7 +52,7 @@ impl EntryId {
     /// Parses the written form.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (server, number) = parse_pair::<12>(text)?;
+        let (server, number) = parse_pair::<12>(text.as_bytes())?;
         let number = number.get();
         Some(Self { server, number })
     }
@@ -86,8 +86,7 @@ impl Sent {
     /// Parses the written form.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let (sender, number) = parse_pair::<16>(text)?;
-        Some(Self { sender, number })
+        parse_stored_sent(text.as_bytes())
     }
 
     /// The number of the message, if it is from this sender.
@@ -102,9 +101,16 @@ impl fmt::Display for Sent {
     }
 }
 
+/// Like [`Sent::parse`], for bytes that are not known to be UTF-8.
+#[must_use]
+pub fn parse_stored_sent(text: &[u8]) -> Option<Sent> {
+    let (sender, number) = parse_pair::<16>(text)?;
+    Some(Sent { sender, number })
+}
+
 /// Parses `WIDTH` lower-case hexadecimal digits, a dot, and a number below 2^53.
-fn parse_pair<const WIDTH: usize>(text: &str) -> Option<(u64, NonZeroU64)> {
-    let (hex, rest) = text.as_bytes().split_first_chunk::<WIDTH>()?;
+fn parse_pair<const WIDTH: usize>(text: &[u8]) -> Option<(u64, NonZeroU64)> {
+    let (hex, rest) = text.split_first_chunk::<WIDTH>()?;
     let decimal = rest
         .strip_prefix(b".")
         .filter(|decimal| decimal.len() <= 16)?;

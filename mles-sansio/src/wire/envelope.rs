@@ -195,18 +195,18 @@ fn with_common_fields<const N: usize>(record: &Record, rest: [&[u8]; N]) -> Vec<
         Digits::decimal(record.ts),
         Digits::pair(id.server, 12, id.number),
     );
-    let fields = [
-        br#"{"uid":""#,
-        uid.as_bytes(),
-        br#"","ts":"#,
-        ts.as_bytes(),
-        br#","at":""#,
-        at.as_bytes(),
-        b"\"",
-    ];
-    let parts = fields.iter().chain(&rest);
-    let mut bytes = Vec::with_capacity(parts.clone().map(|part| part.len()).sum());
-    parts.for_each(|part| bytes.extend_from_slice(part));
+    let (uid, ts, at) = (uid.as_bytes(), ts.as_bytes(), at.as_bytes());
+    let common = br#"{"uid":"","ts":,"at":"""#.len() + uid.len() + ts.len() + at.len();
+    let mut bytes = Vec::with_capacity(rest.iter().fold(common, |sum, part| sum + part.len()));
+    // Outside a loop, the constant parts are copied without a call.
+    bytes.extend_from_slice(br#"{"uid":""#);
+    bytes.extend_from_slice(uid);
+    bytes.extend_from_slice(br#"","ts":"#);
+    bytes.extend_from_slice(ts);
+    bytes.extend_from_slice(br#","at":""#);
+    bytes.extend_from_slice(at);
+    bytes.push(b'"');
+    rest.iter().for_each(|part| bytes.extend_from_slice(part));
     bytes
 }
 

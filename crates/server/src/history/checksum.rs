@@ -49,6 +49,7 @@ pub(crate) fn add_column(connection: &Connection, table: &str) -> Result<(), Tro
 }
 
 /// The first values of a row.
+#[inline(always)]
 pub(crate) fn values<'a, const N: usize>(row: &'a Row<'_>) -> rusqlite::Result<[ValueRef<'a>; N]> {
     let mut values = [ValueRef::Null; N];
     for (column, value) in values.iter_mut().enumerate() {

@@ -11,8 +11,8 @@ use bytes::{Bytes, BytesMut};
 use mles_sansio::history::{
     Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub, Tombstone,
 };
-use mles_sansio::internal::Visitor;
-use mles_sansio::{Entry, EntryId, Name, NodeId, Record, Sent};
+use mles_sansio::internal::{Visitor, parse_stored_sent};
+use mles_sansio::{Entry, EntryId, Name, NodeId, Record};
 use rusqlite::types::ValueRef::{self, Integer};
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
 
@@ -102,7 +102,10 @@ impl<'a> Channel<'a> {
             uid: last_uid.clone(),
             frame: frame_with(payload, copy).ok_or_else(damaged)?,
         };
-        let sent = sent.as_str().ok().and_then(Sent::parse);
+        let sent = match sent {
+            ValueRef::Text(text) => parse_stored_sent(text),
+            ValueRef::Null | Integer(_) | ValueRef::Real(_) | ValueRef::Blob(_) => None,
+        };
         let mut message = Archived::from(Record { entry, sent });
         if let Integer(size) = size {
             let has_file: Option<bool> = row.get(8)?;

@@ -48,6 +48,8 @@ pub(crate) struct Links {
     prefixes: Prefixes,
     /// Whether a node below has asked for a prefix.
     pub(crate) is_asked_for_names: bool,
+    /// Whether a survey has failed since the surveys were last repeated.
+    has_failed_survey: bool,
     backlog: Backlog,
     former_peers: repair::FormerPeers,
     pub(super) effects: VecDeque<Effect>,
@@ -136,6 +138,7 @@ impl Links {
             conn.hash(state);
             link.hash(now, state);
         }
+        self.has_failed_survey.hash(state);
         self.former_peers.hash(now, state);
         self.stale_channels.len().hash(state);
         for (conn, channels) in &self.stale_channels {

@@ -15,8 +15,8 @@ use crate::history::database::{Database, Trouble};
 use crate::history::location::{explain, target};
 use crate::history::read::{Order, read_only};
 
-/// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged,
-/// [`read_damaged`] gets the rest.
+/// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged, the caller
+/// must call [`read_damaged`].
 pub(crate) fn open(
     path: &Path,
     patience: Duration,

@@ -66,6 +66,9 @@ impl Links {
     /// Surveys the channels that were joined while the archive could not be read. Otherwise a message
     /// that a peer sends again would count as new, although the archive has it.
     pub(crate) fn repeat_surveys(&mut self, cx: &mut Context) {
+        if !core::mem::take(&mut self.has_failed_survey) {
+            return;
+        }
         let links = self.by_conn.iter();
         let joined = links.flat_map(|(conn, link)| link.channels.keys().map(|it| (*conn, *it)));
         for (conn, group) in Vec::from_iter(joined) {
@@ -78,6 +81,7 @@ impl Links {
     }
 
     pub(crate) fn handle_survey(&mut self, cx: &mut Context, group: GroupId, it: Option<Survey>) {
+        self.has_failed_survey |= it.is_none();
         let origins = cx.channels.origin_limit(group, &cx.config);
         let node = (cx.node_id, origins, cx.now.unix);
         cx.channels.update(group, |channel| match it {

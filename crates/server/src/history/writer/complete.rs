@@ -97,7 +97,8 @@ impl Writer {
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;
-            self.queue.inbox.send(history::Input::Repair); // It also makes the recorder pass on the reports that it holds.
+            // This also wakes the node's thread, which then passes on the reports that it holds.
+            self.queue.inbox.send(history::Input::Repair);
             tracing::info!("--history-file: it is complete again");
         }
         self.succeed(false)

@@ -98,8 +98,8 @@ pub(crate) struct Ledger<'a> {
     readers: Vec<Reader>,
     /// Exception 4: a server that starts with a wrong clock, and with nothing stored, believes that clock.
     pub(crate) may_trust_wrong_clock: bool,
-    /// Whether a server has been down for so long that it can't confirm its clock.
-    has_long_downtime: bool,
+    /// The servers that have been down for so long that they can't confirm their clocks.
+    long_downtimes: Vec<usize>,
     pub(crate) has_loss_on_link: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
@@ -208,7 +208,7 @@ impl<'a> Ledger<'a> {
             bytes: 0,
             readers: Vec::new(),
             may_trust_wrong_clock: false,
-            has_long_downtime: false,
+            long_downtimes: Vec::new(),
             has_loss_on_link: false,
             revoked_at: None,
             audit_at: None,
@@ -216,7 +216,8 @@ impl<'a> Ledger<'a> {
     }
 
     pub(crate) fn note_step(&mut self, step: Step) {
-        self.may_trust_wrong_clock |= self.has_long_downtime && step.action == Action::ClockAhead;
+        self.may_trust_wrong_clock |=
+            step.action == Action::ClockAhead && self.long_downtimes.contains(&step.target);
         self.steps.push(step);
     }
 

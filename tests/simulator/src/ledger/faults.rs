@@ -174,7 +174,9 @@ impl Ledger<'_> {
         let copies = self.messages.iter().flat_map(|message| &message.copies);
         let mut receipts = copies.flat_map(|copy| &copy.receipts);
         let is_recent = |receipt: &Receipt| receipt.server == server && now < receipt.at + HOUR;
-        self.has_long_downtime |= HOUR < now && !receipts.any(is_recent);
+        if HOUR < now && !receipts.any(is_recent) {
+            self.long_downtimes.push(server);
+        }
     }
 
     /// Whether a server's settings let nothing of a channel expire in a run.

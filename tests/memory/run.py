@@ -22,7 +22,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from server import PATIENCE, Server, join, read_until, send
+from server import PATIENCE, REPLAY_TIMEOUT, Server, join, read_until, send
 
 READERS = 300
 UPLOADERS = 8
@@ -148,7 +148,7 @@ def measure(program: Path, folder: Path, memory: int, threads: int, seconds: int
             load.counts.update(f"readers {state(reader)}" for reader in stalled)
         assert not any("invalid" in kind for kind in load.counts), load.counts
         assert load.counts["readers served"] > READERS // 3, load.counts
-        assert delay < 15, f"the quiet channel has waited for {delay:.0f} s"
+        assert delay < REPLAY_TIMEOUT / 2, f"the quiet channel has waited for {delay:.0f} s"
         list(uploads)
         assert load.counts["uploads accepted"] > 0
         for path in load.confirmed:

@@ -12,13 +12,14 @@ import subprocess
 from pathlib import Path
 
 PATIENCE = 120
+REPLAY_TIMEOUT = 15
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 FEATURES = (
     "--listen 127.0.0.1:0 --keep kept.*=1y --history-file history.db --keys keys --private-channels 100 --ntfy "
     "--wwwroot ../site --metrics 127.0.0.1:0 --expect kept.quiet=1h --alarm-channel alarms --send-rate 1000000/s "
-    # Stalled readers become lagging during the run.
-    "--replay-timeout 5s"
+    # Stalled readers become lagging during the run, but the quiet channel must not have to wait for that.
+    f"--replay-timeout {REPLAY_TIMEOUT}s"
 )
 
 

@@ -170,6 +170,13 @@ pub struct Survey {
 }
 
 impl Fetched {
+    /// The cost of its messages, in bytes.
+    pub(crate) fn cost(&self) -> u64 {
+        let of_feed = self.feed.iter().flat_map(|batch| &batch.messages);
+        let messages = self.messages.iter().chain(of_feed.map(|(_, it)| it));
+        messages.map(|message| message.record.cost()).sum()
+    }
+
     /// An answer without messages.
     #[must_use]
     pub fn new(fetch: &Fetch, progress: Progress) -> Self {

@@ -14,7 +14,7 @@ use super::{DeliveryState, Session, Sessions};
 use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
 use crate::context::Context;
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
-use budget::{Account, Budget};
+use budget::{Account, Budget, SMALL_BATCH};
 use queue::Queue;
 
 mod budget;
@@ -66,6 +66,8 @@ pub(super) enum Stage {
         losses: Vec<EntryId>,
         /// What the request counts in the budget.
         bytes: u64,
+        /// Whether the budget was exhausted, so that only a small batch may be sent.
+        is_small: bool,
     },
     Sending {
         deadline: Instant,
@@ -104,7 +106,7 @@ impl Sessions {
     /// Starts the fetches of waiting sessions, as far as the limits allow.
     #[inline]
     pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
-        while self.catch_ups.fetches + self.catch_ups.orphans.len() < FETCHES_MAX
+        while self.catch_ups.may_fetch()
             && let Some(conn) = self.catch_ups.queue.pop(&self.catch_ups.budget)
         {
             self.start_fetch(cx, conn);
@@ -124,13 +126,18 @@ impl Sessions {
 
     fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
         let bytes = self.catch_ups.budget.fetch_cost();
+        let is_small = self.catch_ups.budget.is_exhausted();
         let session = self.session_mut(conn)?;
-        let (fetch, losses) = session.next_fetch(cx, conn)?;
+        let (mut fetch, losses) = session.next_fetch(cx, conn)?;
+        if is_small {
+            fetch.bytes = SMALL_BATCH;
+        }
         let deadline = cx.now.mono + FETCH_TIMEOUT;
         session.catch_up_mut()?.stage = Stage::Fetching {
             deadline,
             losses,
             bytes,
+            is_small,
         };
         let account = Account::of(session);
         self.catch_ups.budget.charge(account, bytes);
@@ -143,11 +150,33 @@ impl Sessions {
     /// Sends a batch. An answer that comes too late is ignored.
     pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, fetched: Fetched) {
         self.catch_ups.forget_orphan(cx, conn);
-        let stage = self.session(conn).and_then(Session::catch_up);
-        if let Some(Stage::Fetching { losses, .. }) = stage.map(|it| &it.stage) {
-            let losses = losses.clone();
-            self.send_batch(cx, conn, fetched, &losses);
+        let Some(session) = self.session(conn) else {
+            return;
+        };
+        let Some(Stage::Fetching {
+            losses, is_small, ..
+        }) = session.catch_up().map(|it| &it.stage)
+        else {
+            return;
+        };
+        let (account, losses, is_small) = (Account::of(session), losses.clone(), *is_small);
+        if is_small && fetched.cost() > SMALL_BATCH {
+            self.wait_for_room(cx, account, conn);
+            return;
         }
+        self.send_batch(cx, conn, fetched, &losses);
+        if is_small {
+            self.catch_ups.budget.check_small_batch(account);
+        }
+    }
+
+    /// Drops an answer. The session repeats its request when the budget has room.
+    fn wait_for_room(&mut self, cx: &mut Context, account: Account, conn: ConnId) -> Option<()> {
+        let mut catch_up = self.end_catch_up(cx, conn)?;
+        catch_up.stage = Stage::Queued;
+        self.session_mut(conn)?.delivery = DeliveryState::CatchingUp(catch_up);
+        self.catch_ups.queue.wait_for_room(account, conn);
+        Some(())
     }
 
     pub(crate) fn is_catching_up(&self, conn: ConnId) -> bool {
@@ -231,12 +260,7 @@ impl Sessions {
         let is_complete =
             is_complete && (fetched.progress == Progress::End || !window.lacks_expired(0));
         // The last batch counts in the budget of the history, so a large one is not the last.
-        let bytes: u64 = fetched
-            .messages
-            .iter()
-            .map(|message| message.record.cost())
-            .sum();
-        if !continues && bytes <= cx.config.history_bytes / 16 {
+        if !continues && fetched.cost() <= cx.config.history_bytes / 16 {
             // If its message is gone, only the next answer can confirm it (E3.2).
             let awaited = session
                 .numbering
@@ -323,6 +347,13 @@ impl Sessions {
 }
 
 impl CatchUps {
+    /// Even the answer to a small request may be as large as a message, so those requests take turns.
+    #[inline]
+    fn may_fetch(&self) -> bool {
+        let unanswered = self.fetches + self.orphans.len();
+        unanswered == 0 || unanswered < FETCHES_MAX && !self.budget.is_exhausted()
+    }
+
     /// Ends the catch-up of a session that leaves.
     pub(super) fn leave(&mut self, cx: &mut Context, conn: ConnId, session: &mut Session) {
         if let Some(Stage::Fetching { deadline, .. }) =

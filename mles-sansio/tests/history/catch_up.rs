@@ -184,14 +184,35 @@ fn slow_readers_leave_room_for_another_channel() {
     // Only the archive can tell whether it has this id.
     let quiet = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
     assert!(server.take(quiet).starts_with("answer"));
+}
 
-    // If there is no room at all, the channels take turns.
+/// A stalled reader has exhausted the budget, and a reader of another channel joins. The store
+/// answers both with these messages.
+fn join_without_room(messages: &str) -> (Server, u64, u64) {
+    let mut server = Server::disabled(config(2));
+    let rules = [ROOM, "quiet"].map(|name| (Channels::One(name.into()), Retention::Forever));
+    server.step(Input::Enable(Retentions::new(rules.to_vec()).into()));
     server.step(Input::LimitCatchUps(1));
-    let late = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
-    server.step(lost(slow[0]));
-    assert_eq!(server.take(late), "");
-    server.step(lost(slow[1]));
-    assert!(server.take(late).starts_with("answer"));
+    server.post(messages);
+    server.stalled.insert(server.next_conn());
+    let slow = server.join(json!({"start": 1}));
+    let quiet = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
+    (server, slow, quiet)
+}
+
+#[test]
+fn small_messages_pass_an_exhausted_budget() {
+    let (mut server, _, quiet) = join_without_room("m1 m2 m3 m4 m5");
+    assert!(server.take(quiet).ends_with(" m1 m2 m3 m4 m5"));
+}
+
+#[test]
+fn a_large_message_waits_for_room_in_the_budget() {
+    let large = "m".repeat(20_000);
+    let (mut server, slow, quiet) = join_without_room(&format!("m1 m2 {large} m4 m5"));
+    assert!(server.take(quiet).ends_with(" m1 m2"));
+    server.step(lost(slow));
+    assert_eq!(server.take(quiet), format!("{large} m4 m5"));
 }
 
 #[test]

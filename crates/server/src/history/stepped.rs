@@ -69,6 +69,10 @@ pub fn start(
     .for_each(drop);
     let inbox = Inbox::default();
     let queue = Arc::new(Queue::new(inbox.clone(), Machine(platform)));
+    // With a small scale, a few readers exhaust it.
+    let budget = queue.machine.scale().of(8 << 20);
+    node.step(now, mles_sansio::history::Input::LimitCatchUps(budget))
+        .for_each(drop);
     let counters = Arc::default();
     let storage = Storage::open(path, &settings, &mut node, &counters, &queue)?;
     let Storage {

@@ -1,12 +1,16 @@
 //! Divides the memory for catch-ups among channels.
 //!
 //! A channel may fetch more only while it uses clearly less than what is still free. Its slow
-//! readers therefore leave room for another channel.
+//! readers therefore leave room for another channel. If the readers of several channels exhaust the
+//! budget together, each other channel still gets one small batch at a time.
 
 use alloc::collections::BTreeMap;
 
 use crate::api::GroupId;
 use crate::session::Session;
+
+/// Limit on the cost of a small batch. A session whose socket is full takes more memory than this.
+pub(super) const SMALL_BATCH: u64 = 16 << 10;
 
 /// The sessions of a channel share an account, and so do the feeds of the same channels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -23,6 +27,8 @@ pub(super) struct Budget {
     pub(super) limit: u64,
     total: u64,
     used: BTreeMap<Account, u64>,
+    /// The account whose small batch has grown with messages of the windows. No other one is fetched meanwhile.
+    overdrawn: Option<Account>,
 }
 
 impl Default for Budget {
@@ -31,6 +37,7 @@ impl Default for Budget {
             limit: 56 << 20,
             total: 0,
             used: BTreeMap::new(),
+            overdrawn: None,
         }
     }
 }
@@ -53,6 +60,17 @@ impl Budget {
         self.total + margin < self.limit
     }
 
+    pub(super) fn allows_small_batch(&self, account: Account) -> bool {
+        self.overdrawn.is_none() && !self.used.contains_key(&account)
+    }
+
+    /// Call it when the frames of a small batch are charged. Their envelopes are not part of its cost.
+    pub(super) fn check_small_batch(&mut self, account: Account) {
+        if self.used.get(&account) > Some(&(2 * SMALL_BATCH)) {
+            self.overdrawn = Some(account);
+        }
+    }
+
     pub(super) fn charge(&mut self, account: Account, bytes: u64) {
         self.total += bytes;
         *self.used.entry(account).or_default() += bytes;
@@ -64,6 +82,7 @@ impl Budget {
         *used -= bytes;
         if *used == 0 {
             self.used.remove(&account);
+            self.overdrawn.take_if(|it| *it == account);
         }
     }
 }

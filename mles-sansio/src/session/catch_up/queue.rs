@@ -1,6 +1,6 @@
 //! The sessions that wait for a request to the archive. Their accounts take turns.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::budget::{Account, Budget};
 use crate::api::ConnId;
@@ -13,6 +13,8 @@ pub(super) struct Queue {
     turns: VecDeque<Account>,
     /// This many accounts at the front have found no room since memory was last freed.
     passed_over: usize,
+    /// The accounts whose next message does not fit into a small batch.
+    need_room: BTreeSet<Account>,
 }
 
 impl Queue {
@@ -24,16 +26,24 @@ impl Queue {
         sessions.push_back(conn);
     }
 
-    /// The first session of the first account that has room.
+    /// Like [`push`](Self::push), but a small batch is of no use to this session.
+    pub(super) fn wait_for_room(&mut self, account: Account, conn: ConnId) {
+        self.push(account, conn);
+        self.need_room.insert(account);
+    }
+
+    /// The first session of the first account that has room, or can use a small batch.
     #[inline]
     pub(super) fn pop(&mut self, budget: &Budget) -> Option<ConnId> {
-        while !budget.has_room(*self.turns.get(self.passed_over)?) {
-            if budget.is_exhausted() {
-                return None;
-            }
+        let may_fetch = |account| {
+            budget.has_room(account)
+                || budget.allows_small_batch(account) && !self.need_room.contains(&account)
+        };
+        while !may_fetch(*self.turns.get(self.passed_over)?) {
             self.passed_over += 1;
         }
         let account = self.turns.remove(self.passed_over)?;
+        self.need_room.remove(&account);
         let sessions = self.sessions.entry(account).or_default();
         let conn = sessions.pop_front();
         match sessions.is_empty() {

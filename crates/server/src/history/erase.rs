@@ -81,7 +81,12 @@ pub(crate) struct Eraser(pub(crate) History);
 
 impl Eraser {
     pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
-        Ok(self.select(filter)?.0.count())
+        let (selection, _) = self.select(filter)?;
+        // The count limits the deletion, so that would succeed without the messages that were left out.
+        match selection.has_doubtful_dates {
+            true => Err(NOT_WRITABLE.to_owned()),
+            false => Ok(selection.count()),
+        }
     }
 
     /// With `rewrites`, its time depends on the size of the history file, and can be minutes.
@@ -194,6 +199,8 @@ impl Eraser {
             let found = reader.select(filter, &mut |message| {
                 if message.ts <= latest_right {
                     selection.add(filter, &message);
+                } else {
+                    selection.has_doubtful_dates = true;
                 }
             });
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
@@ -293,6 +300,8 @@ pub(crate) struct Selection {
     author: Option<Name>,
     /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
     spared: BTreeMap<(Name, u64), u64>,
+    /// Whether messages were left out, because the file may lack a correction of their dates.
+    has_doubtful_dates: bool,
 }
 
 impl Selection {

@@ -8,7 +8,7 @@
 //! | arriving messages | 2 | the slowest sender gets 4004 or 503 |
 //! | outboxes and buffers | 2.5 for each I/O thread | the slowest readers are disconnected |
 //! | messages that wait for the archive | 1 | senders are paused, and any excess reduces the first row |
-//! | catch-ups from the archive | 3.5, and 1 for the last answer | the sessions wait |
+//! | catch-ups from the archive | 3.5, and 1 for the last answer | large messages wait |
 //! | pages and downloads | 2, and 1 for the last page | 503 |
 //! | short-lived copies, and the catch-up of a peer | 1.5 | |
 //!
@@ -74,6 +74,8 @@ impl Demand {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Budgets {
     pub(crate) share: u64,
+    /// Whether the operator's own settings have left little memory for the defaults.
+    pub(crate) is_cramped: bool,
 }
 
 impl Budgets {
@@ -107,6 +109,7 @@ pub(crate) fn warning(settings: &Settings, limit: u64) -> Option<String> {
     let config = &settings.config;
     let demand = Demand {
         threads: config.io_threads().into(),
+        // The default follows from the limit on open files, which is often far above any real load.
         sessions: config.max_sessions.unwrap_or(0).into(),
         requests: config.filelimit.into(),
         history: config.history_bytes,

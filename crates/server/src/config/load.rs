@@ -162,6 +162,7 @@ impl Settings {
                 .history_file_warning(&config)
                 .into_iter()
                 .chain(check.lowered_message_warning(&config))
+                .chain(budgets.and_then(|budgets| budgets.cramped_warning(&config)))
                 .collect(),
             config,
         };

@@ -254,10 +254,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "stop-timeout": Number(Time, 100..=60_000), default: "750ms";
     }
     "Limits" {
-        /// Maximum memory of the server. All buffers follow from this limit. At the limit, the server slows or refuses
-        /// the clients that cause the load. The defaults of `max-message`, `history-bytes`, `outbox`, `max-sessions`,
-        /// `filelimit`, `threads` and `compression-cache` shrink to fit. If the values that you give do not fit, the
-        /// server does not start.
+        /// Maximum memory of the server. The buffers for clients follow from it. At the limit, the server slows or
+        /// refuses the clients that cause the load. The defaults of `max-message`, `history-bytes`, `outbox`,
+        /// `max-sessions`, `filelimit`, `threads` and `compression-cache` shrink to fit. If the values that you give do
+        /// not fit, the server does not start.
         "memory": Number(Bytes, crate::memory::MEMORY_MIN..=1024 * GIB), example: &["1GiB"];
 
         /// Maximum number of concurrent sessions. At this limit, the server refuses new sessions.

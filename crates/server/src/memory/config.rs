@@ -25,6 +25,9 @@ const KEYS: [&str; 8] = [
 /// Defaults shrink no further than to those for this much memory.
 const SCALE_MIN: u64 = 32 * MIB;
 
+/// The defaults for this much memory suit most servers.
+const SCALE_AMPLE: u64 = 128 * MIB;
+
 /// Enough for the sensors of a house that all wake up at the same time.
 const REQUESTS_MIN: u64 = 64;
 
@@ -41,7 +44,9 @@ impl Check {
                 break (demand, share);
             }
             if scale == SCALE_MIN {
-                self.refuse_memory(memory, demand.total(share));
+                // The least possible limit would leave room for only a few sessions.
+                let needed = self.demand(memory).total(self.least_share(memory));
+                self.refuse_memory(memory, needed);
                 return None;
             }
             scale = SCALE_MIN.max(scale - scale / 16);
@@ -55,7 +60,8 @@ impl Check {
         self.set_default("max-sessions", demand.sessions.to_string());
         self.set_default("filelimit", demand.requests.to_string());
         self.set_default("threads", demand.threads.to_string());
-        Some(Budgets { share })
+        let is_cramped = scale < SCALE_AMPLE.min(memory / 2);
+        Some(Budgets { share, is_cramped })
     }
 
     /// Other servers may accept messages that this one would miss.
@@ -116,7 +122,17 @@ impl Check {
         });
         let given = Vec::from_iter(given).join(" and ");
         let [memory, needed] = [memory, needed].map(show_size);
-        self.refuse("memory", format!("{memory} is too little for {given}: raise memory to at least {needed}, or lower the other settings"));
+        self.refuse("memory", format!("{memory} is too little for {given}: raise memory to {needed}, or lower the other settings"));
+    }
+}
+
+impl Budgets {
+    pub(crate) fn cramped_warning(self, config: &Config) -> Option<String> {
+        let sessions = config.max_sessions.filter(|_| self.is_cramped)?;
+        let [message, history] = [config.max_message as u64, config.history_bytes].map(show_size);
+        Some(format!(
+            "--memory: your other settings leave room for only {sessions} sessions, messages of {message}, and {history} of history: raise memory, or lower those settings"
+        ))
     }
 }
 

@@ -57,13 +57,28 @@ fn a_conflict_names_both_settings_and_a_limit_that_works() {
             "{error}"
         );
         let (needed, _) = error
-            .split_once("at least ")
+            .split_once("raise memory to ")
             .unwrap()
             .1
             .split_once(',')
             .unwrap();
-        load(&format!("--memory {needed} {other}")).unwrap();
+        let settings = load(&format!("--memory {needed} {other}")).unwrap();
+        // 96MiB alone allows 384.
+        assert!(settings.config.max_sessions > Some(350), "{other}");
     }
+}
+
+#[test]
+fn settings_that_squeeze_the_defaults_cause_a_warning() {
+    let warnings = |line| load(line).unwrap().warnings.concat();
+    assert!(
+        warnings("--memory 512MiB --threads 2 --max-sessions 10000").contains("messages of 512KiB")
+    );
+    assert_eq!(
+        warnings("--memory 2GiB --threads 2 --max-message 100MiB"),
+        ""
+    );
+    assert_eq!(warnings("--memory 64MiB --threads 2"), "");
 }
 
 #[test]

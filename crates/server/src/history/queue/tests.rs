@@ -113,6 +113,7 @@ fn take(queue: &Queue) -> super::Waiting {
 fn under_a_memory_limit_an_overfull_backlog_refuses_only_large_messages() {
     const MESSAGE: usize = 4 << 20;
     let budgets = crate::memory::Budgets {
+        is_cramped: false,
         share: MESSAGE as u64,
     };
     let (queue, incoming) = (Queue::default(), budgets.connections());

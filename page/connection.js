@@ -46,10 +46,12 @@ export class Connection extends Client {
   }
 
   #endTrial() {
-    const [key, trial] = [...trials].find(([, { leader }]) => leader === this) ?? [];
-    if (trial === undefined || this.status === 'connecting') return;
-    trials.delete(key);
-    for (const other of trial.waiting) other.connect(this.status === 'joined');
+    if (this.status === 'connecting') return;
+    // If its key has changed, it can lead several trials.
+    for (const [key, { waiting }] of [...trials].filter(([, { leader }]) => leader === this)) {
+      trials.delete(key);
+      for (const other of waiting) other.connect(this.status === 'joined' && other.key === this.key);
+    }
   }
 }
 

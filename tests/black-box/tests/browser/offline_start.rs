@@ -7,9 +7,9 @@ use super::user::{JOINED, follow, has, is_shown, say};
 
 const HAS_STARTED: &str = "document.getElementById('say') && !document.getElementById('unstarted')";
 
-/// The paths for which a worker is active.
+/// The paths for which a worker is active. A request waits for one that is still activating.
 const SCOPES: &str = "(await navigator.serviceWorker.getRegistrations())
-    .filter((it) => it.active?.state === 'activated').map((it) => new URL(it.scope).pathname).sort().join()";
+    .filter((it) => it.active).map((it) => new URL(it.scope).pathname).sort().join()";
 
 /// Joins at `/chat/`, and waits until the page can open offline.
 fn visit(proxy: &Proxy) -> Tab {
@@ -18,7 +18,7 @@ fn visit(proxy: &Proxy) -> Tab {
     tab.type_into("#name", "alice\u{e007}");
     tab.wait_for(JOINED);
     tab.wait_for("await caches.match('/chat/mles/')");
-    tab.wait_for(&format!("{SCOPES} === '/chat/,/chat/mles/'"));
+    tab.expect(SCOPES, "/chat/,/chat/mles/");
     tab
 }
 
@@ -95,7 +95,7 @@ pub(super) fn a_website_replaces_the_page(binary: &Binary) {
 
     open_anew(&tab, &proxy.url());
     tab.expect("document.title", "Website with its script");
-    tab.wait_for(&format!("{SCOPES} === '/chat/mles/'"));
+    tab.expect(SCOPES, "/chat/mles/");
     open_anew(&tab, &format!("{}mles/#channel=example", proxy.url()));
     tab.wait_for(JOINED);
 }

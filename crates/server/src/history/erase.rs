@@ -82,7 +82,7 @@ pub(crate) struct Eraser(pub(crate) History);
 impl Eraser {
     pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
         let (selection, _) = self.select(filter)?;
-        // The count limits the deletion, so that would succeed without the messages that were left out.
+        // A confirmed deletion ends at the newest counted message. It would spare uncounted ones, and still succeed.
         match selection.has_doubtful_dates {
             true => Err(NOT_WRITABLE.to_owned()),
             false => Ok(selection.count()),

@@ -27,7 +27,8 @@ pub(super) struct Budget {
     pub(super) limit: u64,
     total: u64,
     used: BTreeMap<Account, u64>,
-    /// The account whose small batch has grown with messages of the windows. No other one is fetched meanwhile.
+    /// An account whose small batch became large, because messages of a window were added to it.
+    /// Until that batch is sent, no account gets a small batch.
     overdrawn: Option<Account>,
 }
 
@@ -64,7 +65,8 @@ impl Budget {
         self.overdrawn.is_none() && !self.used.contains_key(&account)
     }
 
-    /// Call it when the frames of a small batch are charged. Their envelopes are not part of its cost.
+    /// Notes whether a small batch became large. Call it after its frames are charged. They may take
+    /// twice its cost, because they include envelopes.
     pub(super) fn check_small_batch(&mut self, account: Account) {
         if self.used.get(&account) > Some(&(2 * SMALL_BATCH)) {
             self.overdrawn = Some(account);

@@ -49,9 +49,7 @@ fn who_says(answer: &'static str) -> SocketAddr {
 
 #[test]
 fn who_cannot_be_reached_or_speaks_no_tls_ends_it_before_any_case() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let nobody = listener.local_addr().unwrap();
-    drop(listener);
+    let nobody = ([127, 0, 0, 1], black_box::unused_port()).into();
     let plain = who_says("HTTP/1.1 400 Bad Request\r\n\r\n");
     for (address, why) in [
         (nobody, "Check that the server runs"),

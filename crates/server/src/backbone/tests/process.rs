@@ -1,7 +1,6 @@
 //! An engine for one test.
 
 use std::io::{BufRead, BufReader};
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -23,13 +22,7 @@ pub(super) struct Engine {
 impl Engine {
     /// Starts an engine that stores nothing on disk, and waits until it is ready.
     pub(super) fn start(options: &[&str]) -> Self {
-        let free = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = free.local_addr().unwrap().port();
-        drop(free);
-        Self::start_at(port, options)
-    }
-
-    pub(super) fn start_at(port: u16, options: &[&str]) -> Self {
+        let port = black_box::unused_port();
         let program = std::env::var("MLES_ENGINE").unwrap_or_else(|_| "redis-server".to_owned());
         let directory = format!("mles-engine-{}-{port}", std::process::id());
         let directory = std::env::temp_dir().join(directory);
@@ -56,10 +49,13 @@ impl Engine {
             .unwrap_or_else(|error| panic!("{program}: {error}"));
         let log = BufReader::new(process.stdout.take().unwrap());
         let mut lines = log.lines().map_while(Result::ok);
-        let ready = lines
-            .by_ref()
-            .find(|line| line.contains("eady to accept connections"));
-        ready.expect("the engine did not start");
+        let mut output = String::new();
+        while !output.contains("eady to accept connections") {
+            let Some(line) = lines.next() else {
+                panic!("the engine did not start:\n{output}");
+            };
+            output = output + &line + "\n";
+        }
         // It must not fill the pipe.
         std::thread::spawn(move || lines.for_each(drop));
         Self {

@@ -18,10 +18,7 @@ fn status(client: &mut Peer, request: &str) -> String {
 
 #[test]
 fn nobody_listens() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = listener.local_addr().unwrap();
-    drop(listener);
-    let mut client = client_of(address);
+    let mut client = client_of(([127, 0, 0, 1], black_box::unused_port()).into());
     assert_eq!(status(&mut client, &format!("GET /api/ {HOST}\r\n")), "502");
     // The connection of the client is still good.
     let rule = Proxy::parse("/api=http://unix:/nonexistent/app.sock").unwrap();

@@ -25,6 +25,7 @@ mod losses;
 pub(crate) mod observers;
 mod survey;
 mod version_vector;
+mod waiting;
 
 pub use dates::DateCorrection;
 use eviction::{NameGroup, Weight};
@@ -33,6 +34,7 @@ pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Pl
 pub(crate) use losses::{Losses, Mark, Noticed};
 pub(crate) use survey::SurveyState;
 pub(crate) use version_vector::VersionVector;
+use waiting::Waiting;
 
 /// Overhead of a channel, in bytes, besides its name and history (M3.5).
 const CHANNEL_COST: u64 = 1024;
@@ -75,13 +77,7 @@ pub(crate) struct Channel {
     pub(crate) observers: Vec<observers::Observer>,
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
-    /// Members that wait for the upstream's history (W1.1), each with the length of
-    /// `evicted_meanwhile` at the start of its wait.
-    pub(crate) awaiting_history: BTreeMap<ConnId, usize>,
-    /// Entries evicted since the first of these members began to wait (W1.3). The number is the
-    /// length of this map before the insertion.
-    evicted_meanwhile: BTreeMap<Position, (usize, Option<Record>)>,
-    evicted_meanwhile_cost: u64,
+    pub(crate) waiting: Waiting,
     /// Uids whose announcements a replay has left out, and that were not announced since (J3.10).
     /// The history still has these announcements, which bounds their number.
     left_out: BTreeSet<Name>,
@@ -183,9 +179,9 @@ impl Channel {
     fn cost(&self) -> u64 {
         // M3.5: the limits on subscriptions, feeds and silence alarms bound such channels.
         if self.history.is_empty() && self.is_held() {
-            return self.evicted_meanwhile_cost + self.history.cost();
+            return self.waiting.cost() + self.history.cost();
         }
-        self.fixed_cost() + self.versions.cost() + self.evicted_meanwhile_cost + self.history.cost()
+        self.fixed_cost() + self.versions.cost() + self.waiting.cost() + self.history.cost()
     }
 
     /// The lower bound for the next time stamp. It respects what this node assigned before it
@@ -255,10 +251,7 @@ impl Channel {
         let removed = self.history.delete(range);
         let history = &self.history;
         self.left_out.retain(|uid| history.has_announcement(uid));
-        // Their cost and their numbers stay until the wait is over.
-        for (_, record) in self.evicted_meanwhile.values_mut() {
-            record.take_if(|it| range.contains(it.id()));
-        }
+        self.waiting.delete(range);
         removed
     }
 
@@ -275,25 +268,13 @@ impl Channel {
             if self.left_out.contains(&entry.uid) && !self.history.has_announcement(&entry.uid) {
                 self.left_out.remove(&entry.uid);
             }
-            if self.awaiting_history.is_empty() {
-                continue;
-            }
-            self.evicted_meanwhile_cost += entry.cost();
-            let before = self.evicted_meanwhile.len();
-            self.evicted_meanwhile
-                .insert(entry.order(), (before, Some(entry.clone()))); // W1.3
+            self.waiting.keep(entry);
         }
-    }
-
-    /// A member starts to wait for the upstream's history.
-    pub(crate) fn start_waiting(&mut self, conn: ConnId) {
-        self.awaiting_history
-            .insert(conn, self.evicted_meanwhile.len());
     }
 
     /// Whether the entries kept for waiting members exceed the limit on a channel's history.
     pub(crate) fn waiting_costs_too_much(&self, config: &Config) -> bool {
-        self.evicted_meanwhile_cost > config.history_channel_bytes
+        self.waiting.cost() > config.history_channel_bytes
     }
 
     /// Ends the wait of a member, if it waited, and starts its replay. `form` says how an entry
@@ -307,10 +288,7 @@ impl Channel {
         has_token: bool,
         form: impl Fn(&Record) -> Form,
     ) -> Option<(u64, Arc<[Frame]>)> {
-        let since = *self.awaiting_history.get(&conn).unwrap_or(&usize::MAX);
-        let evicted = self.evicted_meanwhile.values();
-        let awaited = evicted.filter(|(before, _)| *before >= since); // W1.3
-        let awaited = awaited.filter_map(|(_, entry)| entry.as_ref());
+        let awaited = self.waiting.evicted_during(conn);
         // A refill may have put an evicted entry back.
         let awaited =
             Vec::from_iter(awaited.filter(|entry| self.history.get(entry.order()).is_none()))
@@ -331,14 +309,14 @@ impl Channel {
             false => self.history.bare_frames(awaited, is_omitted),
         };
         self.left_out.extend(obsolete.into_keys());
-        self.stop_waiting(conn);
+        self.waiting.stop(conn);
         self.history
             .start_replay(conn, deadline, content.after(prefix))
     }
 
     /// The history, and what was evicted while members wait.
     pub(crate) fn known_entries(&self) -> impl Iterator<Item = &Record> {
-        self.history.iter().chain(self.evicted_entries())
+        self.history.iter().chain(self.waiting.evicted())
     }
 
     /// The same without announcements, in no particular order.
@@ -346,21 +324,7 @@ impl Channel {
         let is_message = |it: &&Record| !header::announces(&it.frame, &it.uid, &self.name);
         self.history
             .messages()
-            .chain(self.evicted_entries().filter(is_message))
-    }
-
-    fn evicted_entries(&self) -> impl Iterator<Item = &Record> {
-        let evicted = self.evicted_meanwhile.values();
-        evicted.filter_map(|(_, record)| record.as_ref())
-    }
-
-    /// Ends the wait of a member.
-    pub(crate) fn stop_waiting(&mut self, conn: ConnId) {
-        self.awaiting_history.remove(&conn);
-        if self.awaiting_history.is_empty() {
-            self.evicted_meanwhile.clear();
-            self.evicted_meanwhile_cost = 0;
-        }
+            .chain(self.waiting.evicted().filter(is_message))
     }
 
     /// The correction that moves dates that are too far ahead of the clock back to it (S2.5).
@@ -389,11 +353,6 @@ impl Channel {
         if let SurveyState::Done { created, first_use } = &mut self.survey {
             [created, first_use].into_iter().for_each(correct);
         }
-        let evicted = core::mem::take(&mut self.evicted_meanwhile).into_iter();
-        let evicted = evicted.map(|((ts, origin, seq), (before, mut record))| {
-            record.iter_mut().for_each(|it| correct(&mut it.entry.ts));
-            ((correction.apply(ts), origin, seq), (before, record))
-        });
-        self.evicted_meanwhile = evicted.collect();
+        self.waiting.correct_dates(correction);
     }
 }

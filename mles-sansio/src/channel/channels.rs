@@ -118,12 +118,12 @@ impl Channels {
         let (weight, idle) = (channel.weight(), channel.is_idle());
         let versions_cost = channel.versions.cost();
         let (expires_from, pinned_until) = (channel.expires_from(), channel.history.pinned_until());
-        let waited = !channel.awaiting_history.is_empty();
+        let waited = !channel.waiting.is_empty();
         channel.history.changes = self.clock;
         let result = change(channel);
         self.latest_date = self.latest_date.max(channel.last_ts);
         self.clock = channel.history.changes;
-        match (waited, !channel.awaiting_history.is_empty()) {
+        match (waited, !channel.waiting.is_empty()) {
             (false, true) => _ = self.awaiting_history.insert(id),
             (true, false) => _ = self.awaiting_history.remove(&id),
             _ => {}
@@ -292,7 +292,7 @@ impl Channels {
     pub(crate) fn check(&self) -> (u64, u64) {
         let (mut members, mut cost, mut versions_cost) = (0, 0, 0);
         for (id, channel) in &self.by_id {
-            let waits = !channel.awaiting_history.is_empty();
+            let waits = !channel.waiting.is_empty();
             assert_eq!(waits, self.awaiting_history.contains(id), "invariant 10");
             let alive = !channel.is_idle() || !channel.history.is_empty();
             assert!(alive, "invariant 3: an unused channel without history");
@@ -349,8 +349,8 @@ impl Channels {
             (id, &channel.name, &channel.members, wanted_for).hash(state);
             (channel.seq, channel.last_ts, channel.own_ts).hash(state);
             (&channel.history, &channel.versions).hash(state);
-            (&channel.links, channel.bridges, &channel.awaiting_history).hash(state);
-            (&channel.evicted_meanwhile, &channel.left_out).hash(state);
+            (&channel.links, channel.bridges).hash(state);
+            (&channel.waiting, &channel.left_out).hash(state);
             (channel.seq_at_creation, channel.known_from).hash(state);
             (channel.holds, &channel.observers, channel.renewed_at).hash(state);
             channel.survey.hash(now, state);

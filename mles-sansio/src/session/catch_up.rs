@@ -88,7 +88,7 @@ impl Sessions {
             return;
         };
         cx.channels
-            .update(session.group, |it| it.stop_waiting(conn));
+            .update(session.group, |it| it.waiting.stop(conn));
         session.delivery = DeliveryState::CatchingUp(Box::new(CatchUp {
             plan,
             feed,

@@ -129,7 +129,7 @@ impl Sessions {
             }
             channel.hidden_before = channel.hidden_before.max(hidden_before);
             if waits {
-                channel.start_waiting(conn);
+                channel.waiting.start(conn);
             }
             channel.seq
         });

@@ -57,8 +57,9 @@ impl Sessions {
                 .as_ref()
                 .filter(|_| session.is_live() && !session.is_report)?;
             let is_wanted = numbering.notices_from?.max(session.hidden_before()) <= record.ts;
-            let has_it =
-                numbering.number_of(record, node).is_some() || numbering.since.covers(record.id());
+            let since = numbering.since.as_ref();
+            let has_it = numbering.number_of(record, node).is_some()
+                || since.is_some_and(|since| since.covers(record.id()));
             let frame = || {
                 if has_expired {
                     Frame::text(GAP_NOTICE)

@@ -1,5 +1,6 @@
 //! The numbers of a session's messages, and their receipts (spec: E3).
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::num::NonZeroU64;
@@ -31,8 +32,8 @@ pub(super) struct Numbering {
     pub(super) reports: Option<Reports>,
     /// The last message whose receipt has to come from the replay.
     pub(super) awaits_receipt: Option<EntryId>,
-    /// The ids of the header that were beyond the window at the end of the replay.
-    pub(super) since: Since,
+    /// The ids of the header that were beyond the window at the end of the replay. They are rare.
+    pub(super) since: Option<Box<Since>>,
     pub(super) gets_live_stubs: bool,
 }
 
@@ -47,7 +48,7 @@ impl Numbering {
             notices_from: None,
             reports: None,
             awaits_receipt: None,
-            since: Since::default(),
+            since: None,
             gets_live_stubs: false,
         }
     }

@@ -97,7 +97,7 @@ impl Sessions {
             let seen = |server| cx.channels.get(group)?.numbers_seen(node, server);
             let ids = plan.since.iter().flat_map(|since| since.iter());
             ids.filter(|id| seen(id.server).is_none_or(|(_, high)| high < id.number))
-                .for_each(|id| numbering.since.add(id));
+                .for_each(|id| numbering.since.get_or_insert_default().add(id));
         }
         if let Some(device) = &mut session.device {
             device.sent_early = Vec::new();
@@ -134,9 +134,7 @@ impl Sessions {
     pub(crate) fn start_released_replays(&mut self, cx: &mut Context) {
         while let Some(group) = self.released_channels.first().copied() {
             let channel = cx.channels.get(group);
-            let Some(conn) =
-                channel.and_then(|channel| channel.awaiting_history.keys().next().copied())
-            else {
+            let Some(conn) = channel.and_then(|channel| channel.waiting.first_member()) else {
                 self.released_channels.pop_first();
                 continue;
             };
@@ -178,7 +176,7 @@ impl Session {
     pub(super) fn stop_waiting(&mut self, cx: &mut Context, conn: ConnId) {
         if let DeliveryState::AwaitHistory(wait) = &self.delivery {
             cx.out.timers.disarm(wait.deadline, Timer::History(conn));
-            cx.channels.update(self.group, |it| it.stop_waiting(conn));
+            cx.channels.update(self.group, |it| it.waiting.stop(conn));
             self.delivery = DeliveryState::Live;
         }
     }

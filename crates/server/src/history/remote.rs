@@ -13,7 +13,7 @@ use mles_common::io::address::Address;
 use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_sansio::EntryId;
-use mles_sansio::history::{Archived, Fetch, Fetched, Input, Progress, Retentions};
+use mles_sansio::history::{Archived, FETCH_BYTES, Fetch, Fetched, Input, Progress, Retentions};
 use mles_sansio::internal::Visitor;
 
 use super::erase::{Candidate, Filter};
@@ -225,6 +225,9 @@ impl FileReader for RemoteArchive {
         };
         let mut fetched = Fetched::new(fetch, if has_more { Progress::More } else { end });
         (fetched.messages, fetched.has_hole, fetched.start) = (messages, has_hole, start);
+        if fetch.bytes < FETCH_BYTES && !fetch.is_refill() && !fetch.is_survey() {
+            shorten(&mut fetched, fetch.bytes);
+        }
         Ok(fetched)
     }
 
@@ -249,6 +252,57 @@ impl FileReader for RemoteArchive {
     }
 }
 
+/// Cuts an answer to a cost of `bytes`, or to one message. The archive server always answers with a full batch.
+fn shorten(fetched: &mut Fetched, bytes: u64) {
+    let mut cost = 0;
+    let excess = fetched.messages.iter().enumerate().position(|(index, it)| {
+        cost += it.record.cost();
+        index > 0 && cost > bytes
+    });
+    if let Some(count) = excess {
+        fetched.messages.truncate(count);
+        fetched.progress = Progress::More;
+        // Each payload is a slice of the response, and would keep all of it in memory.
+        for message in &mut fetched.messages {
+            let payload = &mut message.record.entry.frame.payload;
+            *payload = Bytes::copy_from_slice(payload);
+        }
+    }
+}
+
 fn mismatch() -> Unavailable {
     Unavailable::Failed("the archive server has answered another query".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::{Entry, Frame, NodeId, Record};
+
+    use super::*;
+
+    #[test]
+    fn an_answer_is_cut_to_a_small_batch_or_to_one_message() {
+        let message = |seq| {
+            let entry = Entry {
+                origin: NodeId(1),
+                seq,
+                ts: seq,
+                uid: "alice".into(),
+                frame: Frame::text("x".repeat(10_000)),
+            };
+            Archived::from(Record { entry, sent: None })
+        };
+        let all = [1, 2, 3].map(message);
+        for (bytes, count, progress) in [
+            (100, 1, Progress::More),
+            (25_000, 2, Progress::More),
+            (35_000, 3, Progress::End),
+        ] {
+            let mut fetched = Fetched::new(&Fetch::new("room".into()), Progress::End);
+            fetched.messages = all.to_vec();
+            shorten(&mut fetched, bytes);
+            assert_eq!(fetched.messages, all[..count]);
+            assert_eq!(fetched.progress, progress);
+        }
+    }
 }

@@ -88,3 +88,26 @@ impl Budget {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_small_batch_that_became_large_stops_others_until_it_is_sent() {
+        let [feed, quiet] = [1, 2].map(|id| Account(GroupId(id)));
+        let mut budget = Budget::default();
+        budget.charge(feed, SMALL_BATCH);
+        budget.check_small_batch(feed);
+        assert!(!budget.allows_small_batch(feed));
+        assert!(budget.allows_small_batch(quiet));
+
+        budget.charge(feed, 1 << 20);
+        budget.check_small_batch(feed);
+        assert!(!budget.allows_small_batch(quiet));
+
+        budget.release(feed, SMALL_BATCH + (1 << 20));
+        assert!(budget.allows_small_batch(feed));
+        assert!(budget.allows_small_batch(quiet));
+    }
+}

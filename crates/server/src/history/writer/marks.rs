@@ -33,7 +33,7 @@ pub(super) struct Marks {
     /// Holds the lock on this run's mark.
     pub(super) lock: Option<File>,
     next_search: Option<Instant>,
-    /// The number of the loss that stands for the marks. Readers are told again when it rises.
+    /// The number of the loss that stands for the marks and for damage. Readers are told again when it rises.
     number: u64,
 }
 
@@ -154,7 +154,9 @@ impl Writer {
         if !has_new_marks && !has_unknown_loss {
             return None;
         }
-        self.marks.number = (self.marks.number + u64::from(has_new_marks)).max(1);
+        // Until the file has recorded a loss, each attempt to open the file reports the same damage again.
+        let is_new = has_new_marks || !self.pending.turn.has_unknown_hole;
+        self.marks.number = (self.marks.number + u64::from(is_new)).max(1);
         // No node has this origin, so no client covers the loss.
         let loss = Loss::new(
             Name::default(),

@@ -234,18 +234,15 @@ impl Services {
     /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done
     /// nothing.
     pub fn erase(&self, channel: &str, name: Option<String>, since: Option<u64>) -> Option<bool> {
-        let filter = Filter {
+        let mut filter = Filter {
             channel: Some(channel.to_owned()),
             name,
             since,
             ..Filter::default()
         };
-        Some(
-            Eraser(self.history.clone())
-                .erase(&filter, true, &drop)
-                .ok()?
-                .stored
-                .is_ok(),
-        )
+        // The command counts first, and deletes nothing that is newer than what it has counted.
+        let eraser = Eraser(self.history.clone());
+        filter.until = Some(eraser.count(&filter).ok()?.newest);
+        Some(eraser.erase(&filter, true, &drop).ok()?.stored.is_ok())
     }
 }

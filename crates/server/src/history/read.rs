@@ -52,11 +52,15 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
             false => Err(Trouble::Foreign("it is empty".to_owned())),
         }
     };
-    // Where SQLite can't create the files beside it, it reads only what it is told not to change.
-    open("").or_else(|trouble| match trouble {
-        Trouble::Passing(_) => open("?immutable=1"),
-        Trouble::Damaged(_) | Trouble::Foreign(_) | Trouble::InUse => Err(trouble),
-    })
+    // On a full disk, SQLite has to keep the index of the log in memory. Where it can't create the
+    // files beside the database at all, it reads only what it is told not to change, without the log.
+    let mut opened = open("");
+    for options in ["?readonly_shm=1", "?immutable=1"] {
+        if let Err(Trouble::Passing(_)) = opened {
+            opened = open(options);
+        }
+    }
+    opened
 }
 
 /// Passes the deletions to `restore`, then all entries in this order, then the losses, the senders and the watches.

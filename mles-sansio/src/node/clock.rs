@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::Node;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, Now, Output};
-use crate::channel::DateCorrection;
+use crate::channel::{DateCorrection, Mark};
 use crate::history::calendar::is_ahead;
 
 impl Node {
@@ -46,21 +46,22 @@ impl Node {
     fn correct_all_dates(&mut self, latest: u64, floor: u64) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
+        // An earlier correction can leave a loss up to an hour ahead. Messages must not follow it there.
+        let now = cx.now.unix;
+        let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
         let (mut groups, mut floor) = (Vec::new(), floor.min(cx.now.unix));
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
             let history = &channel.history;
-            let dates = history
-                .iter()
-                .map(|record| record.ts)
-                .chain(history.losses.iter().map(|mark| mark.ts));
+            let dates = history.iter().map(|record| record.ts);
             floor = dates
                 .filter(|date| *date <= latest_right)
+                .chain(history.losses.iter().filter_map(date_of_loss))
                 .fold(floor, u64::max);
             groups.push(group);
         }
-        let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark.ts);
+        let forgotten = cx.channels.forgotten_losses();
         floor = forgotten
-            .filter(|date| *date <= latest_right)
+            .filter_map(|(_, mark)| date_of_loss(mark))
             .fold(floor, u64::max);
         let correction = DateCorrection {
             channel: Name::default(),

@@ -55,6 +55,7 @@ export class Channel {
   #makeClient = null;
   #isChanged = false; // the name and the key are not stored yet
   #former = null; // { key, invitation, isRevoked } from before that change
+  #retiredKey = null; // the former key after a join with another one, until the server refuses it
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
   #latestAt = Date.now(); // until a message tells
 
@@ -408,14 +409,22 @@ export class Channel {
     invitations.resume(client.key);
     saveSoon();
     this.openMore(more);
+    this.#shareKey(replacedKey);
+  }
+
+  /** Lets other channels try the key that has just worked. `replacedKey`: the revoked key that it replaces, or null. */
+  #shareKey(replacedKey) {
+    const { client, invitation } = this;
     const opensAll = server.needsKey && invitation === null; // the key of a server opens all its channels
     for (const other of channels.values()) {
       const isRefused = other.refusal !== null;
-      const mayReplace = client.access === undefined || other.client.key === replacedKey;
+      const mayReplace = other.client.key === replacedKey
+        ? other.#isRevoked || other.state.status === 'connecting'
+        : other.#isRevoked && client.access === undefined;
       if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
         other.client.key = client.key;
         Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
-      } else if (mayReplace && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
+      } else if (mayReplace && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
         // keys.js cannot move this channel if it is open to everyone, or if the server does not describe keys.
         other.#change({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name }, remembersKey: false }, true);
       } else if (!isRefused || other.client.key !== client.key) {
@@ -432,10 +441,24 @@ export class Channel {
     this.#former = null;
     if (former === null || former.key === this.client.key) return null;
     if (former.invitation !== null && this.isLasting) invitations.retain(former.invitation);
-    if (!former.isRevoked) return null;
-    invitations.setRejected(former.key, true);
-    emit('replaced', this, former.key);
-    return former.key;
+    this.#retiredKey = former.key;
+    const isRevoked = former.isRevoked || [...channels.values()].some((other) => other.client.key === former.key && other.#isRevoked);
+    return isRevoked ? this.#rejectRetiredKey() : null;
+  }
+
+  /** Returns the key. */
+  #rejectRetiredKey() {
+    const key = this.#retiredKey;
+    this.#retiredKey = null;
+    invitations.setRejected(key, true);
+    emit('replaced', this, key);
+    return key;
+  }
+
+  /** The server can accept the new key on another channel before it refuses the old key on this one. */
+  #followReplacement() {
+    const replacing = [...channels.values()].find((other) => other.#retiredKey === this.client.key);
+    if (replacing !== undefined && replacing !== this) replacing.#shareKey(replacing.#rejectRetiredKey());
   }
 
   /** A reload counts as the user's request to try a refused invitation again, because a wall display may have no other input. */
@@ -485,6 +508,7 @@ export class Channel {
     this.state = state;
     if (status === 'joined') channels.set(this.name, this);
     if (code === 4001) noteRefusal(this);
+    if (code === 4001 && this.#isRevoked) this.#followReplacement();
     if (code === 1006 && opened === false) {
       explainRefusal().then((cause) => {
         if (cause === null || this.state !== state) return;

@@ -274,7 +274,7 @@ impl<'a> Ledger<'a> {
     pub(crate) fn imply_promise(&mut self, message: usize, server: usize, is_current: bool) {
         let copies = &self.messages[message].copies;
         let mut firsts = copies.iter().map(|copy| copy.receipts[0]);
-        if copies.is_empty() || firsts.any(|first| first.server == server || first.is_kept) {
+        if copies.is_empty() || firsts.any(|first| first.is_kept) {
             self.promise(message, server, is_current);
         }
     }

@@ -165,8 +165,11 @@ impl Sessions {
             return;
         }
         self.send_batch(cx, conn, fetched, &losses);
-        if is_small {
-            self.catch_ups.budget.check_small_batch(account);
+        if is_small
+            && let Some(catch_up) = self.session(conn).and_then(Session::catch_up)
+            && let Stage::Sending { bytes, .. } = catch_up.stage
+        {
+            self.catch_ups.budget.check_small_batch(account, bytes);
         }
     }
 

@@ -14,7 +14,7 @@ pub(super) const SMALL_BATCH: u64 = 16 << 10;
 
 /// The sessions of a channel share an account, and so do the feeds of the same channels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Account(GroupId);
+pub(super) struct Account(pub(super) GroupId);
 
 impl Account {
     pub(super) fn of(session: &Session) -> Self {
@@ -65,10 +65,10 @@ impl Budget {
         self.overdrawn.is_none() && !self.used.contains_key(&account)
     }
 
-    /// Notes whether a small batch became large. Call it after its frames are charged. They may take
-    /// twice its cost, because they include envelopes.
-    pub(super) fn check_small_batch(&mut self, account: Account) {
-        if self.used.get(&account) > Some(&(2 * SMALL_BATCH)) {
+    /// Notes whether a small batch became large. `bytes` is what its frames were charged. They may
+    /// take twice its cost, because they include envelopes.
+    pub(super) fn check_small_batch(&mut self, account: Account, bytes: u64) {
+        if bytes > 2 * SMALL_BATCH {
             self.overdrawn = Some(account);
         }
     }
@@ -98,12 +98,12 @@ mod tests {
         let [feed, quiet] = [1, 2].map(|id| Account(GroupId(id)));
         let mut budget = Budget::default();
         budget.charge(feed, SMALL_BATCH);
-        budget.check_small_batch(feed);
+        budget.check_small_batch(feed, SMALL_BATCH);
         assert!(!budget.allows_small_batch(feed));
         assert!(budget.allows_small_batch(quiet));
 
         budget.charge(feed, 1 << 20);
-        budget.check_small_batch(feed);
+        budget.check_small_batch(feed, 1 << 20);
         assert!(!budget.allows_small_batch(quiet));
 
         budget.release(feed, SMALL_BATCH + (1 << 20));

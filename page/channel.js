@@ -55,7 +55,7 @@ export class Channel {
   #makeClient = null;
   #isChanged = false; // the name and the key are not stored yet
   #former = null; // { key, invitation, isRevoked } from before that change
-  #retiredKey = null; // the former key after a join with another one, until the server refuses it
+  #retired = null; // { key, isRejected }: the key that the same person used before the current key
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
   #latestAt = Date.now(); // until a message tells
 
@@ -418,13 +418,11 @@ export class Channel {
     const opensAll = server.needsKey && invitation === null; // the key of a server opens all its channels
     for (const other of channels.values()) {
       const isRefused = other.refusal !== null;
-      const mayReplace = other.client.key === replacedKey
-        ? other.#isRevoked || other.state.status === 'connecting'
-        : other.#isRevoked && client.access === undefined;
+      const mayReplace = client.access === undefined || other.client.key === replacedKey;
       if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
         other.client.key = client.key;
         Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
-      } else if (mayReplace && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
+      } else if (mayReplace && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
         // keys.js cannot move this channel if it is open to everyone, or if the server does not describe keys.
         other.#change({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name }, remembersKey: false }, true);
       } else if (!isRefused || other.client.key !== client.key) {
@@ -441,24 +439,28 @@ export class Channel {
     this.#former = null;
     if (former === null || former.key === this.client.key) return null;
     if (former.invitation !== null && this.isLasting) invitations.retain(former.invitation);
-    this.#retiredKey = former.key;
+    const isReplaced = former.isRevoked || (this.boundName !== '' && former.invitation?.name === this.boundName);
+    this.#retired = isReplaced ? { key: former.key, isRejected: false } : null;
     const isRevoked = former.isRevoked || [...channels.values()].some((other) => other.client.key === former.key && other.#isRevoked);
-    return isRevoked ? this.#rejectRetiredKey() : null;
+    return isReplaced && isRevoked ? this.#rejectRetiredKey() : null;
   }
 
-  /** Returns the key. */
+  /** Marks the retired key as rejected, and returns it. */
   #rejectRetiredKey() {
-    const key = this.#retiredKey;
-    this.#retiredKey = null;
-    invitations.setRejected(key, true);
-    emit('replaced', this, key);
+    const { key, isRejected } = this.#retired;
+    this.#retired.isRejected = true;
+    if (!isRejected) {
+      invitations.setRejected(key, true);
+      emit('replaced', this, key);
+    }
     return key;
   }
 
   /** The server can accept the new key on another channel before it refuses the old key on this one. */
   #followReplacement() {
-    const replacing = [...channels.values()].find((other) => other.#retiredKey === this.client.key);
-    if (replacing !== undefined && replacing !== this) replacing.#shareKey(replacing.#rejectRetiredKey());
+    const hasWorkingReplacement = (other) => other.#retired?.key === this.client.key && !other.#isChanged && !other.#isRevoked;
+    const replacing = [...channels.values()].find(hasWorkingReplacement);
+    if (this.#isRevoked && replacing !== undefined) replacing.#shareKey(replacing.#rejectRetiredKey());
   }
 
   /** A reload counts as the user's request to try a refused invitation again, because a wall display may have no other input. */
@@ -508,7 +510,7 @@ export class Channel {
     this.state = state;
     if (status === 'joined') channels.set(this.name, this);
     if (code === 4001) noteRefusal(this);
-    if (code === 4001 && this.#isRevoked) this.#followReplacement();
+    if (code === 4001) setTimeout(() => this.#followReplacement()); // noteRefusal() has released locks, which takes a moment
     if (code === 1006 && opened === false) {
       explainRefusal().then((cause) => {
         if (cause === null || this.state !== state) return;

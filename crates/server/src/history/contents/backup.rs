@@ -13,7 +13,7 @@ use rusqlite::types::{ToSqlOutput, ValueRef};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-use super::check::{Inspection, LostPayload, PayloadState, describe, open_with_log};
+use super::check::{Inspection, LostPayload, PayloadState, describe};
 use super::with_path;
 use crate::history::archive::files::{FileId, locate};
 use crate::history::archive::{self, folder_of};
@@ -23,7 +23,7 @@ use crate::history::progress::{OnProgress, Progress};
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
 pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec<String>, String> {
-    let original = with_path(path, || open_with_log(path))?;
+    let original = with_path(path, || super::open(path))?;
     refuse_existing(copy)?;
     let draft = with_path(copy, || Draft::create(copy))?;
     let warnings = write(&original, &folder_of(path), &draft.file, progress).map_err(|trouble| {

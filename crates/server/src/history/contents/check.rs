@@ -13,7 +13,6 @@ use crate::history::archive::files::FileId;
 use crate::history::archive::read::Channel;
 use crate::history::archive::{self, folder_of};
 use crate::history::database::{Trouble, number, purge};
-use crate::history::location::log_of;
 use crate::history::progress::{OnProgress, Progress};
 use crate::history::read;
 use crate::history::salvage::check::check_tombstones;
@@ -57,7 +56,7 @@ pub(super) struct LostPayload {
 /// The file can't be opened.
 pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
     with_path(path, || {
-        let (connection, folder) = (open_with_log(path)?, folder_of(path));
+        let (connection, folder) = (super::open(path)?, folder_of(path));
         let Inspection {
             mut checked,
             mut lost,
@@ -72,20 +71,6 @@ pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
         checked.problems.extend(describe(&lost, &folder));
         Ok(checked)
     })
-}
-
-/// Fails if SQLite could open the file only by ignoring its write-ahead log.
-pub(super) fn open_with_log(path: &Path) -> Result<Connection, Trouble> {
-    let (connection, log) = (super::open(path)?, log_of(path));
-    let mode: String = connection.query_row("PRAGMA journal_mode", [], |row| row.get(0))?;
-    if mode != "wal" && log.metadata().is_ok_and(|log| log.len() > 0) {
-        return Err(Trouble::Passing(format!(
-            "can't read the latest messages, which are in '{}': run the command as the server's user, or copy the \
-             files to a writable directory",
-            log.display()
-        )));
-    }
-    Ok(connection)
 }
 
 /// Damage is in `checked`. A server tolerates the `lost` payloads.

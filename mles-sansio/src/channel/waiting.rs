@@ -15,7 +15,7 @@ pub(crate) struct Waiting(Option<Box<Waits>>);
 
 #[derive(Clone, Debug, Default, Hash)]
 struct Waits {
-    /// Each member with the length of `evicted` at the start of its wait. It is never empty.
+    /// Each member with the length of `evicted` at the start of its wait. There is at least one.
     members: BTreeMap<ConnId, usize>,
     /// Entries evicted since the first of these members began to wait (W1.3). The number is the
     /// length of this map before the insertion.

@@ -46,7 +46,7 @@ impl Node {
     fn correct_all_dates(&mut self, latest: u64, floor: u64) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
-        // An earlier correction can leave a loss up to an hour ahead. Messages must not follow it there.
+        // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
         let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
         let (mut groups, mut floor) = (Vec::new(), floor.min(cx.now.unix));

@@ -52,8 +52,8 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
             false => Err(Trouble::Foreign("it is empty".to_owned())),
         }
     };
-    // On a full disk, SQLite has to keep the index of the log in memory. Where it can't create the
-    // files beside the database at all, it reads only what it is told not to change, without the log.
+    // On a full disk, `readonly_shm` keeps the index of the log in memory. If the file `-shm` can't be
+    // opened at all, `immutable` reads the database without its log.
     let mut opened = open("");
     for options in ["?readonly_shm=1", "?immutable=1"] {
         if let Err(Trouble::Passing(_)) = opened {

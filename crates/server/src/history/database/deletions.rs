@@ -49,6 +49,22 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     Ok(())
 }
 
+/// Makes a loss end before its deleted messages. Call it after [`record`], for a channel that is not kept. If the
+/// channel is kept later, a deleted end would look like one that the archive has had, and the loss would become no hole.
+pub(crate) fn shorten_loss(connection: &Connection, deletion: &Deletion) -> Result<(), Trouble> {
+    let before = "(SELECT min(low) - 1 FROM deletion \
+                  WHERE channel = ?1 AND server = ?2 AND lost.seq BETWEEN low AND high)";
+    let update = format!(
+        "UPDATE lost SET seq = {before} WHERE channel = ?1 AND substr(origin, 1, 6) = ?3 AND {before} > 0"
+    );
+    let (channel, server) = (&*deletion.channel, deletion.range.server);
+    let values = params![channel, server as i64, &server.to_be_bytes()[2..]];
+    let mut update = connection.prepare_cached(&update)?;
+    // Another deleted range may end just before this one.
+    while update.execute(values)? > 0 {}
+    Ok(())
+}
+
 /// Removes the entries before each channel's time from the window's table, and records their messages as lost.
 /// The table has no index, so the channels share one scan.
 pub(crate) fn remove_expired(

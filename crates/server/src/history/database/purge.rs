@@ -76,6 +76,11 @@ impl Purge {
         retentions: &Retentions,
     ) -> Result<(), Trouble> {
         deletions::record(connection, deletions)?;
+        for deletion in deletions {
+            if retentions.kept(&deletion.channel).is_none() {
+                deletions::shorten_loss(connection, deletion)?;
+            }
+        }
         if archive::exists(connection)? {
             archive::tombstones::add_all(connection, deletions, retentions)?;
         }

@@ -4,7 +4,7 @@
 //! nothing from its window meanwhile, because the numbers of each origin must rise.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -230,11 +230,15 @@ fn write_answer(
     let highest: BTreeMap<u64, u64> = ids.map(|id| (id.server, id.number)).collect();
     let is_reached = |server, number| highest.get(&server).is_some_and(|it| *it >= number);
     missing.sort_unstable();
+    let after_hole = messages.iter().filter(|it| it.follows_hole);
+    let mut after_hole = BTreeSet::from_iter(after_hole.map(|it| it.record.id().server));
     for (id, ts) in missing {
         let (origin, seq) = (channel.origin_of(cx.node_id, id.server), id.number);
         // The last message of a lost range may have arrived after all. The next request starts
         // after that message, so the range is reported now.
         let is_due = answer.progress != Progress::More || is_reached(id.server, seq);
+        // After damage, the first missing range of a server can begin long before its last message.
+        let is_due = after_hole.remove(&id.server) || is_due;
         if is_due && sync.lacks(origin, seq) {
             let noticed = Noticed::Earlier;
             let mark = Mark {

@@ -167,7 +167,7 @@ impl Archive {
                 tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
             }
             tables.insert_all(&messages)?;
-            let correct = |it: &DateCorrection| dates::correct_archive(connection, it);
+            let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);
             changes.corrections.iter().try_for_each(correct)
         })
     }

@@ -74,20 +74,24 @@ pub(super) fn correct_window(
         .try_for_each(|table| correct(connection, correction, table, "ts", "?4 IN ('', channel)"))
 }
 
+/// Corrects the dates of the archive's tables. `now` is in microseconds since 1970.
 pub(crate) fn correct_archive(
     connection: &Connection,
     correction: &DateCorrection,
+    now: u64,
 ) -> Result<(), Trouble> {
     let rows =
         "channel IN (SELECT id FROM kept WHERE ?4 IN ('', name) UNION SELECT 0 WHERE ?4 = '')";
-    for (table, column) in [
-        ("archived", "ts"),
-        ("hole", "ts"),
-        ("hole", "found"),
-        ("sender", "ts"),
-    ] {
+    for (table, column) in [("archived", "ts"), ("hole", "ts"), ("sender", "ts")] {
         correct(connection, correction, table, column, rows)?;
     }
+    // A hole that was found after the error takes this date from a wrongly dated message. If the date became earlier
+    // than the hole's discovery, readers of the messages in between would count as told.
+    let until_now = DateCorrection {
+        floor: correction.floor.max(now),
+        ..correction.clone()
+    };
+    correct(connection, &until_now, "hole", "found", rows)?;
     correct(
         connection,
         correction,

@@ -46,6 +46,10 @@ pub fn check(bytes: &[u8]) {
 /// An invitation with a key from `mles invite` survives the usual changes by mail programs.
 fn check_changes(mut link: Link) {
     link.key = Key::new(b"abcdefghijklmnopqrstuvwxyz");
+    // The command names further channels only after a first one.
+    if link.channel.is_none() {
+        link.more.clear();
+    }
     let written = link.reveal();
     for changed in [
         format!("{written}."),

@@ -92,12 +92,13 @@ pub(crate) fn correct_archive(
         ..correction.clone()
     };
     correct(connection, &until_now, "hole", "found", rows)?;
+    // If the guard still took the wrong date for plausible, the same error could return and expire all messages.
     correct(
         connection,
         correction,
         "guard",
         "value",
-        "name = 'created' AND ?4 = ''",
+        "name IN ('created', 'clock') AND ?4 = ''",
     )
 }
 

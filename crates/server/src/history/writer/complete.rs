@@ -110,10 +110,10 @@ impl Writer {
             moved.leave();
         }
         if self.database.is_none() {
-            // Another server may have added messages since.
+            // Another server may have added messages since. A clock that is behind must not make right dates wrong.
             let latest_right = self.queue.machine.unix() + HOUR;
             for correction in &mut self.pending.changes.corrections {
-                correction.latest_right = latest_right;
+                correction.latest_right = latest_right.max(correction.latest_right);
             }
             self.care.standby = None;
             // Clients must learn of a loss before any later message.

@@ -1,12 +1,19 @@
 //! Replays that start in the archive (spec: V4.3, V4.6).
 
+use std::convert::Infallible;
+use std::ops::ControlFlow;
+
 use mles_sansio::access::Channels;
-use mles_sansio::history::{Input, Progress, Retention, Retentions, Stub};
+use mles_sansio::history::{
+    self, Archived, Fetch, Hole, Input, MemoryRows, Progress, Retention, Retentions, Rows, Scan,
+    Stub,
+};
+use mles_sansio::{EntryId, NodeId};
 use serde_json::json;
 
 use super::harness::{A, B, SECOND, Server, config, erase, id, record};
 use super::store::ROOM;
-use crate::common::{lost, replayed, text};
+use crate::common::{START, lost, replayed, text};
 
 /// Five messages are archived, and a client asks for all. The test answers for the archive.
 fn catching_up() -> (Server, u64) {
@@ -281,5 +288,49 @@ fn an_expired_payload_is_a_stub_or_a_gap() {
         let marked = server.envelopes_with(conn, "expired");
         assert_eq!(marked.len(), usize::from(stubs.is_some()));
         assert_eq!(server.take(conn), expected);
+    }
+}
+
+/// An archive that remembers the deletion of message 2 of any server.
+struct WithDeletion(MemoryRows);
+
+impl Rows for WithDeletion {
+    type Error = Infallible;
+
+    fn scan(
+        &self,
+        scan: Scan,
+        visit: &mut dyn FnMut(Archived) -> ControlFlow<()>,
+    ) -> Result<(), Infallible> {
+        self.0.scan(scan, visit)
+    }
+
+    fn holes(&self) -> Result<Vec<Hole>, Infallible> {
+        self.0.holes()
+    }
+
+    fn origin(&self, server: u64) -> Result<NodeId, Infallible> {
+        self.0.origin(server)
+    }
+
+    fn created(&self) -> Result<u64, Infallible> {
+        self.0.created()
+    }
+
+    fn deleted_at(&self, id: EntryId) -> Result<Option<u64>, Infallible> {
+        Ok((id.number == 2).then_some(START + 20))
+    }
+}
+
+/// V2.3
+#[test]
+fn an_unknown_id_is_a_gap_unless_the_archive_has_had_its_message() {
+    let mut rows = WithDeletion(MemoryRows::default());
+    rows.0.messages = vec![record(A, 1, 10)];
+    for (number, has_hole) in [(1, false), (2, false), (3, true)] {
+        let mut fetch = Fetch::new(ROOM.into());
+        fetch.unknown_id = Some(EntryId::new(A, number));
+        let Ok(fetched) = history::answer(&rows, &fetch, Progress::End);
+        assert_eq!(fetched.has_hole, has_hole, "message {number}");
     }
 }

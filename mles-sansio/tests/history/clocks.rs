@@ -3,7 +3,7 @@
 use mles_sansio::history::{Input, TrustedTime};
 use serde_json::json;
 
-use super::harness::{HOUR, Server};
+use super::harness::{A, B, HOUR, Server, record};
 use crate::common::START;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
@@ -40,4 +40,57 @@ fn a_start_from_a_wrong_clock_hides_no_message() {
     assert!(server.post("m2")[0].ts < START + DAY);
     let position = json!({"since": misdated.id().to_string(), "start": misdated.ts});
     assert_eq!(server.replay(position), "answer m2");
+}
+
+/// V8.1
+#[test]
+fn a_damaged_file_does_not_replace_a_stored_trusted_time() {
+    let mut server = trusting(START);
+    server.step(Input::RestoreTime {
+        trusted: None,
+        newest: START + 400 * DAY,
+    });
+    assert_eq!(server.world.node.clock_lag(server.world.now), None);
+}
+
+/// V8.1
+#[test]
+fn a_damaged_file_with_later_dates_ends_the_trust_in_the_clock() {
+    let mut server = Server::new(9);
+    for newest in [0, START + 400 * DAY] {
+        let trusted = None;
+        server.step(Input::RestoreTime { trusted, newest });
+    }
+    assert!(server.world.node.clock_lag(server.world.now) > Some(399 * 24 * HOUR));
+}
+
+/// V8.1, V8.2
+#[test]
+fn a_jump_of_the_clock_is_trusted_after_a_day() {
+    let mut server = trusting(START);
+    server.world.now.unix += 400 * DAY;
+    server.post("m1");
+    server.world.advance(25 * HOUR);
+    let latest = server.post("m2")[0].ts;
+    server.world.now.unix -= 400 * DAY;
+    assert!(server.post("m3")[0].ts > latest);
+}
+
+/// V5.3
+#[test]
+fn a_peers_loss_from_the_future_gets_the_date_of_the_clock() {
+    let mut server = Server::kept(9);
+    let peer = server.joined_link(B);
+    server.report_lost(peer, &record(A, 1, DAY));
+    assert_eq!(server.store.holes[0].ts, server.world.now.unix);
+}
+
+/// V8.4
+#[test]
+fn a_correction_that_a_peer_causes_confirms_the_clock() {
+    let mut server = trusting(START + DAY);
+    server.world.advance(2 * HOUR);
+    server.joined_link(B);
+    server.post("m1");
+    assert_eq!(server.world.node.clock_lag(server.world.now), None);
 }

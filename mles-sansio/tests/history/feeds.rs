@@ -86,3 +86,25 @@ fn a_feed_resumes_from_the_archive() {
     }
     assert_eq!(server.take(resumed), "m2 m3 m4 m5");
 }
+
+/// V8.5
+#[test]
+fn a_cursor_from_a_wrong_clock_causes_a_gap() {
+    const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000_000;
+    let mut server = Server::new(9);
+    let (trusted, newest) = (None, 0);
+    server.step(Input::RestoreTime { trusted, newest });
+    let first = feed(&mut server, ROOM, 9);
+    server.world.now.unix += YEAR;
+    server.post("m1");
+    let cursor = server.envelope_with(first, "at")["cursor"].take();
+    server.world.now.unix -= YEAR;
+    server.post("m2");
+    let auth = format!(
+        "{:x}",
+        auth::hash("dash\0", ROOM, Key::new(b"all").as_ref())
+    );
+    let header = json!({"uid": "dash", "auth": auth, "feed": true, "watch": 9, "cursor": cursor});
+    let second = server.join(header);
+    assert_eq!(server.envelope_with(second, "feed")["gap"], true);
+}

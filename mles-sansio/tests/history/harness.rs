@@ -363,7 +363,11 @@ impl Server {
     /// A peer sends a message.
     pub(super) fn forward(&mut self, peer: Peer, it: &Record) {
         let (uid, node) = (&*it.uid, it.origin.to_string());
-        let label = json!({"uid": uid, "channel": ROOM, "node": node, "seq": it.seq, "ts": it.ts});
+        let mut label =
+            json!({"uid": uid, "channel": ROOM, "node": node, "seq": it.seq, "ts": it.ts});
+        if let Some(sent) = it.sent {
+            label["sent"] = sent.to_string().into();
+        }
         self.step(text(peer.conn, &label.to_string()));
         self.step(text(peer.conn, &text_of(&it.frame)));
     }

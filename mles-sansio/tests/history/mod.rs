@@ -17,6 +17,7 @@ mod repair_runs;
 mod reports;
 mod restoring;
 mod retention;
+mod rule_changes;
 mod slowdown;
 mod start;
 mod store;

@@ -1,11 +1,12 @@
 //! The frames `want` and `found`, with a peer that the test plays (spec: Z5).
 
 use mles_sansio::access::Channels;
+use mles_sansio::history::{self, Retention, Retentions};
 use mles_sansio::silence::{self, Expectations};
 use mles_sansio::{Frame, Input};
 use serde_json::{Value, json};
 
-use super::harness::{A, B, C, HOUR, Peer, Server, caller};
+use super::harness::{A, B, C, HOUR, Peer, Server, caller, config};
 
 const PRIVATE: &str = "_0aaaaaaaaaaaaaaaaaaaa";
 
@@ -90,4 +91,26 @@ fn a_turn_discards_the_names_that_are_on_their_way() {
     server.tell(former, json!({"found": ["house.a"]}));
     assert!(server.closed.is_empty());
     assert_eq!(take(&mut server, lower, "want"), json!([["house."]]));
+}
+
+#[test]
+fn a_private_channel_is_named_only_if_it_is_kept_and_the_link_repairs() {
+    // V9.9
+    for (kept, repairs, is_named) in [
+        (PRIVATE, true, true),
+        (PRIVATE, false, false),
+        ("garden", true, false),
+    ] {
+        let mut server = Server::disabled(config(9));
+        let rules = vec![(Channels::One(kept.into()), Retention::Forever)];
+        server.step(history::Input::Enable(Retentions::new(rules).into()));
+        if repairs {
+            server.step(history::Input::EnableRepair { is_replica: false });
+        }
+        post(&mut server, PRIVATE);
+        let peer = server.link(A, true);
+        server.tell(peer, json!({"want": ["_"]}));
+        let found = take(&mut server, peer, "found").to_string();
+        assert_eq!(found.contains(PRIVATE), is_named, "{kept}, {repairs}");
+    }
 }

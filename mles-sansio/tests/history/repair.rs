@@ -1,10 +1,10 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
 use mles_sansio::history::{Input, Loss, Retention};
-use mles_sansio::{ConnId, Ending, Event, Record};
+use mles_sansio::{ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
-use super::harness::{A, B, HOUR, Peer, SECOND, Server, config, erase, record, split};
+use super::harness::{A, B, C, HOUR, Peer, SECOND, Server, TOKEN, config, erase, record, split};
 use super::store::ROOM;
 use crate::common::{START, text_of};
 
@@ -94,7 +94,7 @@ fn both_ends_must_announce_repair() {
         let peer = server.link(B, has_extensions);
         server.wait(9 * SECOND);
         assert_eq!(exchange(&mut server, peer, get("", "")), Value::Null);
-        assert!(server.closed.contains_key(&peer.conn));
+        assert_eq!(server.closed[&peer.conn], 4012);
     }
 }
 
@@ -239,7 +239,7 @@ fn frames_that_do_not_fit_the_request_end_the_link() {
         let mut server = archive(&[1], &[]);
         let (peer, _) = asking(&mut server);
         fault(&mut server, peer);
-        assert!(server.closed.contains_key(&peer.conn), "fault {index}");
+        assert_eq!(server.closed[&peer.conn], 4012, "fault {index}");
         assert_eq!(stored(&server), "a1");
     }
 }
@@ -343,4 +343,94 @@ fn a_copy_from_the_future_holds_up_no_other_copy() {
     server.forward(peer, &record(B, 1, 9));
     assert_eq!(stored(&server), "a1 b1");
     assert_eq!(server.store.holes[0].seq, 2);
+}
+
+/// V9.7
+#[test]
+fn only_an_archive_of_latest_messages_lists_what_it_has_replaced() {
+    for (keep, rows) in [
+        (Retention::Latest, "00000000000a.1.3"),
+        (Retention::Forever, "00000000000a.3.3"),
+    ] {
+        let mut server = Server::with(config(9), keep);
+        server.step(Input::EnableRepair { is_replica: false });
+        server.store.records.push(record(A, 3, 3));
+        server.store.expired.push(hole_at(&record(A, 2, 2)));
+        assert_eq!(asking(&mut server).1["rows"], rows);
+    }
+}
+
+/// Links the peer B, which supplies one copy.
+fn supply(server: &mut Server, copy: &Record) {
+    let (peer, _) = asking(server);
+    server.tell(peer, copies(1, "", ""));
+    server.forward(peer, copy);
+}
+
+/// V7.4
+#[test]
+fn a_copy_counts_for_its_sender_although_the_window_lacks_it() {
+    let mut server = archive(&Vec::from_iter(3..20), &[2]);
+    let mut own = record(A, 2, 2);
+    own.sent = Sent::parse(&format!("{:016x}.7", envelope::sender(TOKEN)));
+    supply(&mut server, &own);
+    assert_eq!(server.answer(json!({}))["accepted"], 7);
+}
+
+/// V4.4
+#[test]
+fn the_next_join_brings_a_copy_into_the_window() {
+    let mut server = archive(&[1], &[2]);
+    assert_eq!(server.replay(json!({"entries": null})), "a1");
+    supply(&mut server, &record(A, 2, 2));
+    assert_eq!(server.replay(json!({"entries": null})), "a1 a2");
+}
+
+/// V9.3
+#[test]
+fn a_copy_from_one_peer_starts_a_comparison_with_another() {
+    let mut server = archive(&[1], &[]);
+    let other = server.link(C, true);
+    server.wait(SECOND);
+    server.tell(other, json!({"repair": "channels", "channels": []}));
+    server.wait(SECOND);
+    assert!(server.envelopes_with(other.conn, "digest").is_empty());
+    supply(&mut server, &record(A, 2, 2));
+    server.wait(2 * SECOND);
+    assert_eq!(server.envelope_with(other.conn, "digest")["of"], ROOM);
+}
+
+/// V9.3
+#[test]
+fn a_message_that_was_reported_as_lost_is_offered_to_its_sender() {
+    let mut server = archive(&[], &[]);
+    let (peer, late) = (server.joined_link(B), record(A, 1, 1));
+    let has_offered = |server: &mut Server| {
+        server.wait(2 * SECOND);
+        let frames = server.envelopes_with(peer.conn, "repair");
+        frames.iter().any(|fields| fields["repair"] == "offer")
+    };
+    server.report_lost(peer, &late);
+    assert!(!has_offered(&mut server));
+    server.forward(peer, &late);
+    assert!(has_offered(&mut server));
+}
+
+/// V9.3
+#[test]
+fn an_upper_end_copies_a_channel_that_it_has_never_used() {
+    let mut server = archive(&[], &[]);
+    let peer = server.link(B, true);
+    assert_eq!(list_room(&mut server, peer)["repair"], "get");
+}
+
+/// V9.5
+#[test]
+fn copies_wait_for_the_join_of_their_channel() {
+    let mut server = archive(&[1], &[]);
+    let peer = server.link_above(B);
+    server.join(json!({}));
+    assert_eq!(exchange(&mut server, peer, get("", "")), Value::Null);
+    let reply = json!({"channel": ROOM, "have": {}});
+    assert_eq!(exchange(&mut server, peer, reply)["repair"], "copies");
 }

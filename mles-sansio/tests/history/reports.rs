@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::harness::Server;
 use super::store::ROOM;
-use crate::common::text;
+use crate::common::{lost, text};
 
 /// V7.1
 #[test]
@@ -64,4 +64,22 @@ fn a_restored_sender_continues_its_numbers() {
     let mut second_run = Server::kept(9);
     second_run.step(Input::RestoreSender(ROOM.into(), sent));
     assert_eq!(second_run.answer(json!({}))["accepted"], 1);
+}
+
+/// V7.2
+#[test]
+fn a_sender_that_returns_gets_a_report_on_its_accepted_messages() {
+    let mut server = Server::kept(9);
+    server.step(Input::EnableReports);
+    let first = server.join(json!({"stored": true}));
+    server.step(text(first, "m1"));
+    server.step(lost(first));
+    let second = server.join(json!({"stored": true}));
+    let (conn, last) = (ConnId(second), Some(1));
+    server.step(Input::Committed { conn, last });
+    assert!(
+        server
+            .envelopes_with(second, "stored")
+            .contains(&json!({"stored": 1}))
+    );
 }

@@ -1,9 +1,10 @@
 //! A store that has failed, or that is read late (spec: V2.5, V2.6).
 
 use mles_sansio::history::{Input, Loss};
+use mles_sansio::{Sent, envelope};
 use serde_json::json;
 
-use super::harness::{A, B, Server, id, record};
+use super::harness::{A, B, Server, TOKEN, id, record};
 use crate::common::START;
 
 /// V2.5
@@ -29,4 +30,15 @@ fn a_member_gets_a_message_that_is_restored_late() {
     server.restore(record(A, 1, 10));
     server.restore(record(A, 2, 20));
     assert_eq!(server.take(member), "a2");
+}
+
+/// E3.5
+#[test]
+fn the_number_of_a_restored_message_outlasts_its_eviction() {
+    let (mut server, mut own) = (Server::new(1), record(A, 1, 10));
+    own.sent = Sent::parse(&format!("{:016x}.3", envelope::sender(TOKEN)));
+    server.restore(own);
+    server.restore(record(A, 2, 20));
+    assert_eq!(server.window(), "a2");
+    assert_eq!(server.answer(json!({}))["accepted"], 3);
 }

@@ -16,6 +16,8 @@ pub(super) struct Store {
     pub(super) records: Vec<Record>,
     pub(super) deletions: Vec<Deletion>,
     pub(super) holes: Vec<Loss>,
+    /// The ends of what has expired.
+    pub(super) expired: Vec<Loss>,
 }
 
 /// No message of these tests looks like an announcement.
@@ -66,8 +68,13 @@ impl Store {
         let mut rows = MemoryRows::default();
         rows.created = START;
         rows.messages = self.messages().into_iter().cloned().collect();
-        let hole = |loss: &Loss| Hole::new(HoleKind::Missed, Some(loss.id()), loss.ts, u64::MAX);
-        rows.holes = self.holes.iter().map(hole).collect();
+        for (kind, ends) in [
+            (HoleKind::Missed, &self.holes),
+            (HoleKind::Expired, &self.expired),
+        ] {
+            let hole = |end: &Loss| Hole::new(kind, Some(end.id()), end.ts, u64::MAX);
+            rows.holes.extend(ends.iter().map(hole));
+        }
         let mut ranges = Vec::from_iter(self.deletions.iter().map(|deletion| deletion.range));
         ranges.sort_unstable();
         for range in ranges {

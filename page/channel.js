@@ -12,6 +12,7 @@ import { Connection, WindowLock } from './connection.js';
 import { belongsTo, deleteOnServer } from './deletion.js';
 import { emit, toast } from './dom.js';
 import { Attachments } from './files.js';
+import { followReplacement, retireKey, shareKey } from './key-sharing.js';
 import { latestOf } from './model/channel-list.js';
 import { ChatModel } from './model/chat-model.js';
 import { isAmendment, isReaction } from './model/entry.js';
@@ -53,9 +54,8 @@ export class Channel {
   people = new People();
   #lock = null;
   #makeClient = null;
-  #isChanged = false; // the name and the key are not stored yet
+  isChanged = false; // the name and the key are not stored yet
   #former = null; // { key, invitation, isRevoked } from before that change
-  #retired = null; // { key, isRejected }: the key that the same person used before the current key
   #retriedAt = 0; // Unix time in ms at which a reload last tried a refused invitation
   #latestAt = Date.now(); // until a message tells
 
@@ -222,10 +222,10 @@ export class Channel {
 
   /** Under the same name, the conversation goes on. */
   #change({ name, key, invitation, remembersKey }, retryFirst = false) {
-    if (this.isKept && ![key, ''].includes(this.client.key)) this.#former ??= { key: this.client.key, invitation: this.invitation, isRevoked: this.#isRevoked };
+    if (this.isKept && ![key, ''].includes(this.client.key)) this.#former ??= { key: this.client.key, invitation: this.invitation, isRevoked: this.isRevoked };
     const bound = invitation?.name ?? '';
     Object.assign(this, { remembersKey, needsKey: false });
-    this.#isChanged = true;
+    this.isChanged = true;
     if (this.client !== null && (this.invitation?.name ?? '') === bound && (bound !== '' || this.client.name === name)) {
       this.client.key = key;
       this.invitation = invitation;
@@ -236,7 +236,7 @@ export class Channel {
   }
 
   /** `mles revoke` lets a key expire. */
-  get #isRevoked() {
+  get isRevoked() {
     return this.refusal !== null || this.state.isExpired === true;
   }
 
@@ -393,13 +393,14 @@ export class Channel {
     const { more = [], ...rest } = this.invitation ?? {};
     if (more.length > 0) this.invitation = rest; // a channel that the user leaves later must not return
     const { client, invitation } = this;
-    const isNew = this.#isChanged || !this.isKept;
+    const isNew = this.isChanged || !this.isKept;
     if (isNew && invitation !== null && this.private === null && this.isLasting) invitations.keep(invitation, client);
     if (client.key !== '' && this.isLasting) left.begin();
     if (this.isChosen && this.#former !== null && invitation !== null) left.takeOlder([this.name]);
     if (isNew) left.delete(this.name);
-    const replacedKey = this.#retireFormerKey();
-    this.isChosen = this.#isChanged = false;
+    const replacedKey = retireKey(this, this.#former);
+    this.#former = null;
+    this.isChosen = this.isChanged = false;
     if (this.isKept && !this.isLasting) saved.remove(this.name);
     this.isKept = this.isLasting;
     this.needsKey = client.key !== '';
@@ -409,58 +410,7 @@ export class Channel {
     invitations.resume(client.key);
     saveSoon();
     this.openMore(more);
-    this.#shareKey(replacedKey);
-  }
-
-  /** Lets other channels try the key that has just worked. `replacedKey`: the revoked key that it replaces, or null. */
-  #shareKey(replacedKey) {
-    const { client, invitation } = this;
-    const opensAll = server.needsKey && invitation === null; // the key of a server opens all its channels
-    for (const other of channels.values()) {
-      const isRefused = other.refusal !== null;
-      const mayReplace = client.access === undefined || other.client.key === replacedKey;
-      if (opensAll && other.state.code === 4001 && (isRefused || other.client.key === '')) {
-        other.client.key = client.key;
-        Object.assign(other, { invitation: null, remembersKey: this.remembersKey });
-      } else if (mayReplace && other.#isRevoked && this.boundName !== '' && other.boundName === this.boundName && other.client.key !== client.key) {
-        // keys.js cannot move this channel if it is open to everyone, or if the server does not describe keys.
-        other.#change({ name: this.boundName, key: client.key, invitation: { ...invitation, channel: other.name }, remembersKey: false }, true);
-      } else if (!isRefused || other.client.key !== client.key) {
-        continue;
-      }
-      other.refusal = null;
-      other.connect(false);
-    }
-  }
-
-  /** After a join with another key, the former key stays stored. Returns that key if it was revoked, or null. */
-  #retireFormerKey() {
-    const former = this.#former;
-    this.#former = null;
-    if (former === null || former.key === this.client.key) return null;
-    if (former.invitation !== null && this.isLasting) invitations.retain(former.invitation);
-    const isReplaced = former.isRevoked || (this.boundName !== '' && former.invitation?.name === this.boundName);
-    this.#retired = isReplaced ? { key: former.key, isRejected: false } : null;
-    const isRevoked = former.isRevoked || [...channels.values()].some((other) => other.client.key === former.key && other.#isRevoked);
-    return isReplaced && isRevoked ? this.#rejectRetiredKey() : null;
-  }
-
-  /** Marks the retired key as rejected, and returns it. */
-  #rejectRetiredKey() {
-    const { key, isRejected } = this.#retired;
-    this.#retired.isRejected = true;
-    if (!isRejected) {
-      invitations.setRejected(key, true);
-      emit('replaced', this, key);
-    }
-    return key;
-  }
-
-  /** The server can accept the new key on another channel before it refuses the old key on this one. */
-  #followReplacement() {
-    const hasWorkingReplacement = (other) => other.#retired?.key === this.client.key && !other.#isChanged && !other.#isRevoked;
-    const replacing = [...channels.values()].find(hasWorkingReplacement);
-    if (this.#isRevoked && replacing !== undefined) replacing.#shareKey(replacing.#rejectRetiredKey());
+    shareKey(this, replacedKey);
   }
 
   /** A reload counts as the user's request to try a refused invitation again, because a wall display may have no other input. */
@@ -510,7 +460,7 @@ export class Channel {
     this.state = state;
     if (status === 'joined') channels.set(this.name, this);
     if (code === 4001) noteRefusal(this);
-    if (code === 4001) setTimeout(() => this.#followReplacement()); // noteRefusal() has released locks, which takes a moment
+    if (code === 4001) setTimeout(() => followReplacement(this)); // noteRefusal() has released locks, which takes a moment
     if (code === 1006 && opened === false) {
       explainRefusal().then((cause) => {
         if (cause === null || this.state !== state) return;

@@ -85,14 +85,14 @@ pub(crate) fn correct_archive(
     for (table, column) in [("archived", "ts"), ("hole", "ts"), ("sender", "ts")] {
         correct(connection, correction, table, column, rows)?;
     }
-    // A hole that was found after the error takes this date from a wrongly dated message. If the date became earlier
-    // than the hole's discovery, readers of the messages in between would count as told.
+    // A reader with a message later than `found` gets no notice of the hole. A wrong `found` may come from a wrongly
+    // dated message instead of the clock, so it must not move back before the hole's real discovery.
     let until_now = DateCorrection {
         floor: correction.floor.max(now),
         ..correction.clone()
     };
     correct(connection, &until_now, "hole", "found", rows)?;
-    // If the guard still took the wrong date for plausible, the same error could return and expire all messages.
+    // `clock` is the latest plausible date. If it stayed wrong, the same clock error could return and expire messages.
     correct(
         connection,
         correction,

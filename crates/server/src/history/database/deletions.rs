@@ -49,8 +49,8 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
     Ok(())
 }
 
-/// Makes a loss end before its deleted messages. Call it after [`record`], for a channel that is not kept. If the
-/// channel is kept later, a deleted end would look like one that the archive has had, and the loss would become no hole.
+/// If the last messages of a loss are deleted, makes the loss end before them. Call it after [`record`], for a channel
+/// that is not kept. An archive that adopts the channel later records no hole for a loss whose last message is deleted.
 pub(crate) fn shorten_loss(connection: &Connection, deletion: &Deletion) -> Result<(), Trouble> {
     let before = "(SELECT min(low) - 1 FROM deletion \
                   WHERE channel = ?1 AND server = ?2 AND lost.seq BETWEEN low AND high)";

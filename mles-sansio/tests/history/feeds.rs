@@ -8,6 +8,7 @@ use mles_sansio::{Key, auth};
 use serde_json::json;
 
 use super::harness::{A, B, C, Server, erase, record, rule};
+use super::repair::hole_at;
 use super::store::ROOM;
 
 fn feed(server: &mut Server, list: &str, last: u64) -> u64 {
@@ -69,13 +70,16 @@ fn below_an_upstream_a_feed_waits_for_the_history_of_exact_names() {
     assert_eq!(server.envelopes_with(second, "at").len(), 1);
 }
 
-/// Z3.4
-#[test]
-fn a_feed_resumes_from_the_archive() {
+/// Posts five messages, and resumes a feed after the first. Returns what the feed receives.
+fn resume_from_archive(loses_third: bool) -> String {
     let mut server = Server::kept(2);
     server.step(Input::EnableFeeds);
     let first = server.join(json!({"feed": true, "watch": 0}));
     server.post("m1 m2 m3 m4 m5");
+    if loses_third {
+        let lost = server.store.records.remove(2);
+        server.store.holes.push(hole_at(&lost));
+    }
     let cursor = server.envelope_with(first, "at")["cursor"].take();
     server.hold_fetches();
     let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
@@ -84,7 +88,14 @@ fn a_feed_resumes_from_the_archive() {
         let Ok(fetched) = answer_feed(&archive, &fetch, Progress::End);
         server.deliver(fetched);
     }
-    assert_eq!(server.take(resumed), "m2 m3 m4 m5");
+    server.take(resumed)
+}
+
+/// Z3.4
+#[test]
+fn a_feed_resumes_from_the_archive() {
+    assert_eq!(resume_from_archive(false), "m2 m3 m4 m5");
+    assert_eq!(resume_from_archive(true), "gap m2 m4 m5");
 }
 
 /// V8.5

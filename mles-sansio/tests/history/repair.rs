@@ -1,12 +1,12 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
 use mles_sansio::history::{Input, Loss, Retention};
-use mles_sansio::{ConnId, Ending, Event, Record, Sent, envelope};
+use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, HOUR, Peer, SECOND, Server, TOKEN, config, erase, record, split};
 use super::store::ROOM;
-use crate::common::{START, text_of};
+use crate::common::{START, replayed, text_of};
 
 const FIRST: &str = "000000000000.0";
 const LAST: &str = "ffffffffffff.9007199254740991";
@@ -433,4 +433,24 @@ fn copies_wait_for_the_join_of_their_channel() {
     assert_eq!(exchange(&mut server, peer, get("", "")), Value::Null);
     let reply = json!({"channel": ROOM, "have": {}});
     assert_eq!(exchange(&mut server, peer, reply)["repair"], "copies");
+}
+
+/// V9.5
+#[test]
+fn copies_wait_for_messages_that_are_queued_on_the_link() {
+    let mut server = Server::kept(4 * BATCH);
+    server.step(Input::EnableRepair { is_replica: false });
+    let peer = server.joined_link(B);
+    server.stalled.insert(peer.conn);
+    server.post(&vec!["m"; 3 * BATCH].join(" "));
+    server.tell(peer, get("", ""));
+    server.stalled.clear();
+    server.step(replayed(peer.conn));
+    let frames = server.take_frames(peer.conn);
+    let answer = frames
+        .iter()
+        .position(|it| split(it).0["repair"] == "copies");
+    let before = &frames[..answer.expect("an answer")];
+    let delivered = before.iter().filter(|it| text_of(it) == "m");
+    assert_eq!(delivered.count(), 3 * BATCH);
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mles_sansio::{Action, ConnId, Ending, Event, NodeId, PeerId, Violation};
 
-use super::frames::{handshake, path};
+use super::frames::{handshake, path, turn};
 use super::harness::{A, B, Linked, SECOND, closes, dialed, sent_to, unreachable};
 use crate::common::{self, open_peering, replayed};
 
@@ -109,4 +109,30 @@ fn suspect_timeout() {
     let actions = node.wait(Duration::from_millis(1));
     assert_eq!(closes(&actions, 1), Some(4005));
     assert_eq!(node.world.node.upstream(), None);
+}
+
+#[test]
+fn a_tree_below_a_backbone_is_not_turned() {
+    // G2.3
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[NodeId(u128::MAX)]);
+    node.link_below(2, B);
+    assert_eq!(closes(&node.receive(2, &turn(B)), 2), Some(1000));
+}
+
+#[test]
+fn dials_resume_if_the_turning_link_or_the_upstream_is_lost() {
+    // G1.6
+    for lost in [1, 2] {
+        let mut node = Linked::new(open_peering());
+        node.link_above(1, A, &[]);
+        node.link_below(2, B);
+        // Link 2 becomes the upstream link, and A does not answer the turn of link 1.
+        node.receive(2, &turn(B));
+        let dial = Action::Dial { peer: PeerId(1) };
+        assert!(!node.wait(20 * SECOND).contains(&dial));
+        let (conn, how) = (ConnId(lost), Ending::CloseFrame(1001));
+        node.event(Event::Closed { conn, how });
+        assert!(node.wait(20 * SECOND).contains(&dial), "link {lost}");
+    }
 }

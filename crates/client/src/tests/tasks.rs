@@ -78,8 +78,9 @@ fn a_conversation() {
 #[test]
 fn errors() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let nobody = url(&listener);
-    drop(listener);
+    // This connection holds a port on which nobody listens.
+    let holder = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let nobody = format!("wss://{}", holder.local_addr().unwrap());
     let connect =
         |url: &str, options: Options| block_on(Client::connect(url, options)).unwrap_err();
     assert!(matches!(connect(&nobody, options()), Error::Unreachable(_)));

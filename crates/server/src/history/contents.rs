@@ -7,7 +7,6 @@ use mles_sansio::Entry;
 use rusqlite::{Connection, OptionalExtension};
 
 use crate::history::database::{Trouble, purge};
-use crate::history::location::log_of;
 use crate::history::read::{entry, open_to_read};
 
 mod archived;
@@ -113,17 +112,8 @@ pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
     forget::forget(path, channel, &drop)
 }
 
-/// Opens a file to read. Fails if SQLite could open it only by ignoring its write-ahead log.
 fn open(path: &Path) -> Result<Connection, Trouble> {
-    let (connection, log) = (open_to_read(path)?, log_of(path));
-    let mode: String = connection.query_row("PRAGMA journal_mode", [], |row| row.get(0))?;
-    if mode != "wal" && log.metadata().is_ok_and(|log| log.len() > 0) {
-        return Err(Trouble::Passing(format!(
-            "can't read the latest messages, which are in '{}': run the command as the server's user, or copy the \
-             files to a writable directory",
-            log.display()
-        )));
-    }
+    let connection = open_to_read(path)?;
     // A container may have no folder for temporary files.
     connection.execute_batch("PRAGMA temp_store = MEMORY")?;
     Ok(connection)

@@ -8,6 +8,7 @@ use std::path::Path;
 use bytes::Bytes;
 use mles_sansio::history::{self, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
+use rusqlite::config::DbConfig;
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 
@@ -16,6 +17,7 @@ use crate::history::checksum;
 use crate::history::database::{
     BUSY_TIMEOUT, Trouble, dates, deletions, has_column, has_tables, watches,
 };
+use crate::history::location::log_of;
 use crate::history::queue::Stored;
 
 /// The order in which entries are read.
@@ -35,6 +37,10 @@ pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(
         .or_else(|_| read(&connection, Order::Backwards, restore))
 }
 
+/// With an exclusive lock, SQLite reads its log without the file `-shm`. A reader can't take that lock, so this option
+/// turns locks off.
+const WITHOUT_LOCKS: &str = "?vfs=unix-none";
+
 /// Opens a file without changing anything.
 pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     File::open(path)?; // SQLite's own message would not say why.
@@ -47,15 +53,23 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     let open = |options| {
         let connection = Connection::open_with_flags(format!("file:{written}{options}"), flags)?;
         connection.busy_timeout(BUSY_TIMEOUT)?;
+        if options == WITHOUT_LOCKS {
+            connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+            connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
+        }
         match has_tables(&connection)? {
             true => Ok(connection),
             false => Err(Trouble::Foreign("it is empty".to_owned())),
         }
     };
-    // On a full disk, `readonly_shm` keeps the index of the log in memory. If the file `-shm` can't be
-    // opened at all, `immutable` reads the database without its log.
+    // `immutable` ignores the log.
+    let without_shm = match log_of(path).metadata().is_ok_and(|log| log.len() > 0) {
+        true => WITHOUT_LOCKS,
+        false => "?immutable=1",
+    };
+    // On a full disk, `readonly_shm` keeps the index of the log in memory.
     let mut opened = open("");
-    for options in ["?readonly_shm=1", "?immutable=1"] {
+    for options in ["?readonly_shm=1", without_shm] {
         if let Err(Trouble::Passing(_)) = opened {
             opened = open(options);
         }

@@ -37,3 +37,28 @@ fn a_backup_has_everything_and_is_private() {
     let other = Host::start(&copy, Config::default());
     assert_eq!(other.history("room"), host.history("room"));
 }
+
+/// A read-only folder is one reason why SQLite can't create that file.
+#[test]
+fn the_log_is_read_although_its_index_cannot_be_created() {
+    let (folder, copies) = (Folder::new("logged"), Folder::new("logged-copies"));
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.send("alice", "room", texts(0..3));
+    host.run_until("it is written", || count(&folder.file()) == Some(4));
+    let (copy, named) = (copies.file(), mles_common::io::file::with_suffix);
+    for end in ["", "-wal"] {
+        std::fs::copy(named(&folder.file(), end), named(&copy, end)).unwrap();
+    }
+    std::os::unix::fs::symlink("missing/index", named(&copy, "-shm")).unwrap();
+    let read = || ["", "-wal"].map(|end| std::fs::read(named(&copy, end)).unwrap());
+    let (before, mut shown) = (read(), Vec::new());
+    let show = |entry: &Entry| {
+        shown.push(entry.clone());
+        true
+    };
+    export(&copy, "room", show).unwrap();
+    assert_eq!(shown, host.history("room"));
+    assert!(read() == before, "the files have changed");
+    let other = Host::start(&copy, Config::default());
+    assert_eq!(other.history("room"), host.history("room"));
+}

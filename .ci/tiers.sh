@@ -111,6 +111,8 @@ manual() {
 specification() {
     tests/clauses.sh
     mles-sansio/doc/clauses.py --check
+    # Fails if a mutant no longer matches the code.
+    python3 tests/faults.py --list > /dev/null
     python3 spec/vectors/derive.py --check
     python3 spec/vectors/run.py
     python3 -m unittest discover spec/vectors

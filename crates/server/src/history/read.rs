@@ -6,6 +6,7 @@ use std::fs::File;
 use std::path::Path;
 
 use bytes::Bytes;
+use mles_common::io::file::with_suffix;
 use mles_sansio::history::{self, Loss};
 use mles_sansio::{Entry, Frame, Input, Name, NodeId, Record, Sent};
 use rusqlite::config::DbConfig;
@@ -17,7 +18,7 @@ use crate::history::checksum;
 use crate::history::database::{
     BUSY_TIMEOUT, Trouble, dates, deletions, has_column, has_tables, watches,
 };
-use crate::history::location::log_of;
+use crate::history::location::{log_of, target};
 use crate::history::queue::Stored;
 
 /// The order in which entries are read.
@@ -29,52 +30,74 @@ pub(crate) enum Order {
     Dated,
 }
 
+/// With this option, SQLite needs no other file, because it ignores the log.
+const WITHOUT_LOG: &str = "?immutable=1";
+
+/// With an exclusive lock, SQLite reads its log without the file `-shm`. A reader can't take that lock, so this option
+/// turns locks off. It is unsafe while a server writes, but such a server has created `-shm`.
+const WITHOUT_LOCKS: &str = "?vfs=unix-none";
+
 /// Reads what can be read of a file that can't be written, or that is damaged.
 pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
-    let connection = open_to_read(path)?;
+    let connection = match open_to_read(path) {
+        Err(Trouble::Passing(_)) => open_with(path, WITHOUT_LOG)?,
+        opened => opened?,
+    };
     // Backwards, a damaged file has the newest entries: the node takes each only once.
     read(&connection, Order::Written, restore)
         .or_else(|_| read(&connection, Order::Backwards, restore))
 }
 
-/// With an exclusive lock, SQLite reads its log without the file `-shm`. A reader can't take that lock, so this option
-/// turns locks off.
-const WITHOUT_LOCKS: &str = "?vfs=unix-none";
-
-/// Opens a file without changing anything.
+/// Opens a file and its write-ahead log without changing anything.
 pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
-    File::open(path)?; // SQLite's own message would not say why.
+    // SQLite would not say why it can't open a file, and it would delete the log of an empty one.
+    if File::open(path)?.metadata()?.len() == 0 {
+        return Err(empty());
+    }
+    let log = log_of(path);
+    let has_log = log.metadata().is_ok_and(|log| log.len() > 0);
+    let without_shm = match has_log {
+        true => (!with_suffix(&target(path), "-shm").exists()).then_some(WITHOUT_LOCKS),
+        false => Some(WITHOUT_LOG),
+    };
+    let mut opened = open_with(path, "");
+    // On a full disk, `readonly_shm` keeps the index of the log in memory.
+    for options in ["?readonly_shm=1"].into_iter().chain(without_shm) {
+        if let Err(Trouble::Passing(_)) = opened {
+            opened = open_with(path, options);
+        }
+    }
+    match opened {
+        Err(Trouble::Passing(why)) if has_log => Err(Trouble::Passing(format!(
+            "can't read the latest messages, which are in '{}' ({why}): run the command as the server's user, or copy \
+             the files to a writable directory",
+            log.display()
+        ))),
+        opened => opened,
+    }
+}
+
+fn open_with(path: &Path, options: &str) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
     let written = path.to_string_lossy();
     let written = written
         .replace('%', "%25")
         .replace('?', "%3f")
         .replace('#', "%23");
-    let open = |options| {
-        let connection = Connection::open_with_flags(format!("file:{written}{options}"), flags)?;
-        connection.busy_timeout(BUSY_TIMEOUT)?;
-        if options == WITHOUT_LOCKS {
-            connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
-            connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
-        }
-        match has_tables(&connection)? {
-            true => Ok(connection),
-            false => Err(Trouble::Foreign("it is empty".to_owned())),
-        }
-    };
-    // `immutable` ignores the log.
-    let without_shm = match log_of(path).metadata().is_ok_and(|log| log.len() > 0) {
-        true => WITHOUT_LOCKS,
-        false => "?immutable=1",
-    };
-    // On a full disk, `readonly_shm` keeps the index of the log in memory.
-    let mut opened = open("");
-    for options in ["?readonly_shm=1", without_shm] {
-        if let Err(Trouble::Passing(_)) = opened {
-            opened = open(options);
-        }
+    let connection = Connection::open_with_flags(format!("file:{written}{options}"), flags)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    if options == WITHOUT_LOCKS {
+        // Otherwise SQLite deletes a damaged log when the connection closes.
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+        connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
     }
-    opened
+    has_tables(&connection)?
+        .then_some(connection)
+        .ok_or_else(empty)
+}
+
+fn empty() -> Trouble {
+    Trouble::Foreign("it is empty".to_owned())
 }
 
 /// Passes the deletions to `restore`, then all entries in this order, then the losses, the senders and the watches.

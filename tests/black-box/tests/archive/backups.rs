@@ -11,7 +11,7 @@ black_box::shared!(
     an_interrupted_backup_has_no_name_and_can_be_repeated,
     lost_payloads_fail_the_check_but_not_the_backup,
     damage_fails_the_check_and_the_backup,
-    a_log_that_cannot_be_read_fails_the_backup,
+    a_backup_contains_the_log_or_fails,
     only_a_terminal_shows_progress,
 );
 
@@ -130,8 +130,8 @@ fn damage_fails_the_check_and_the_backup(binary: &Binary) {
     }
 }
 
-/// SQLite needs the file `-shm` to read the log, and can't create it on a read-only disk either.
-fn a_log_that_cannot_be_read_fails_the_backup(binary: &Binary) {
+/// SQLite can't create the file `-shm` here, as on a read-only disk.
+fn a_backup_contains_the_log_or_fails(binary: &Binary) {
     let site = filled(binary);
     let mut server = site.start("--keep 1y");
     post(&server, ALICE, "family", "only in the log");
@@ -140,6 +140,14 @@ fn a_log_that_cannot_be_read_fails_the_backup(binary: &Binary) {
     let shared = site.folder.path().join("history.db-shm");
     fs::remove_file(&shared).unwrap();
     std::os::unix::fs::symlink("missing/file", shared).unwrap();
+    let copy = Site::new(binary);
+    back_up(&site, &copy).assert_code(0);
+    let exported = history(&copy, &["--export", "family"]);
+    assert!(exported.stdout.last().unwrap().contains("only in the log"));
+    // Even root can't read a folder as a file.
+    let log = site.folder.path().join("history.db-wal");
+    fs::remove_file(&log).unwrap();
+    fs::create_dir_all(log.join("content")).unwrap();
     back_up(&site, &Site::new(binary)).assert_error("can't read the latest messages");
 }
 

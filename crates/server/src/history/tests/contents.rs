@@ -38,7 +38,7 @@ fn a_backup_has_everything_and_is_private() {
     assert_eq!(other.history("room"), host.history("room"));
 }
 
-/// A read-only folder is one reason why SQLite can't create that file.
+/// A read-only folder is one reason why SQLite can't create the file `-shm`.
 #[test]
 fn the_log_is_read_although_its_index_cannot_be_created() {
     let (folder, copies) = (Folder::new("logged"), Folder::new("logged-copies"));
@@ -61,4 +61,30 @@ fn the_log_is_read_although_its_index_cannot_be_created() {
     assert!(read() == before, "the files have changed");
     let other = Host::start(&copy, Config::default());
     assert_eq!(other.history("room"), host.history("room"));
+}
+
+/// A salvage may still find messages in the log.
+#[test]
+fn an_export_leaves_a_log_that_it_cannot_use() {
+    for is_emptied in [false, true] {
+        let (folder, named) = (Folder::new("unusable"), mles_common::io::file::with_suffix);
+        let mut host = Host::start(&folder.file(), Config::default());
+        host.send("alice", "hall", texts(0..3));
+        host.stop();
+        let copy = folder.0.join("copy.db");
+        std::fs::copy(folder.file(), &copy).unwrap();
+        if is_emptied {
+            std::fs::write(&copy, "").unwrap();
+        }
+        std::fs::write(named(&copy, "-wal"), [0xaa; 2000]).unwrap();
+        std::os::unix::fs::symlink("missing/index", named(&copy, "-shm")).unwrap();
+        let error = export(&copy, "room", |_| true).unwrap_err();
+        let expected = if is_emptied {
+            "it is empty"
+        } else {
+            "has no channel"
+        };
+        assert!(error.contains(expected), "{error}");
+        assert!(named(&copy, "-wal").exists());
+    }
 }

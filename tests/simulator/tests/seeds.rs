@@ -18,6 +18,10 @@ fn the_first_seeds_pass_and_reach_every_fault_and_rare_state() {
     simulate(&["--seeds", "0..200"]);
 }
 
+fn simulate_one(seed: u64) {
+    simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {
@@ -39,8 +43,10 @@ fn seeds_with_rare_interleavings_pass() {
         4_019_888, 5_001_697, 5_003_419, 5_017_568, 5_020_971, 5_021_719, 5_023_414, 5_027_615,
         5_043_703,
     ] {
-        simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
+        simulate_one(seed);
     }
+    // The tier `simulator` derives its seeds from the time.
+    simulate_one(1_798_688_922_386);
 }
 
 #[test]

@@ -454,3 +454,15 @@ fn copies_wait_for_messages_that_are_queued_on_the_link() {
     let delivered = before.iter().filter(|it| text_of(it) == "m");
     assert_eq!(delivered.count(), 3 * BATCH);
 }
+
+/// V9.5
+#[test]
+fn a_channel_that_is_not_kept_compares_as_equal() {
+    for (channel, answer) in [(ROOM, "differs"), ("other", "same")] {
+        let mut server = archive(&[1], &[]);
+        let peer = server.link(B, true);
+        let compare = json!({"repair": "compare", "of": channel, "after": FIRST, "last": LAST,
+            "start": 0, "size": 99, "digest": "0".repeat(32)});
+        assert_eq!(exchange(&mut server, peer, compare)["repair"], answer);
+    }
+}

@@ -256,7 +256,7 @@ impl Links {
         let link = self.by_conn.get_mut(&conn).ok_or(Violation::LinkFrame)?;
         let Repair {
             asker, supplier, ..
-        } = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?; // V9.1
+        } = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?;
         match frame {
             RepairFrame::Offer(names) => {
                 for name in names.into_iter().filter(|name| kept(cx, name).is_some()) {

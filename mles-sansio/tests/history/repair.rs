@@ -466,3 +466,20 @@ fn a_channel_that_is_not_kept_compares_as_equal() {
         assert_eq!(exchange(&mut server, peer, compare)["repair"], answer);
     }
 }
+
+/// V9.3
+#[test]
+fn an_archive_that_is_usable_again_offers_the_channels_that_differ() {
+    for has_failed in [false, true] {
+        let mut server = archive(&[1], &[]);
+        let peer = server.link(B, true);
+        if has_failed {
+            server.step(Input::Repair);
+        }
+        assert_eq!(list_room(&mut server, peer)["repair"], "compare");
+        server.tell(peer, json!({"repair": "differs"}));
+        let frames = server.envelopes_with(peer.conn, "repair");
+        let has_offered = frames.iter().any(|fields| fields["repair"] == "offer");
+        assert_eq!(has_offered, has_failed);
+    }
+}

@@ -48,6 +48,7 @@ fn seeds_with_rare_interleavings_pass() {
     // The tier `simulator` derives its seeds from the time.
     simulate_one(1_798_688_922_386);
     simulate_one(1_798_689_410_029);
+    simulate_one(1_798_689_707_989);
 }
 
 #[test]

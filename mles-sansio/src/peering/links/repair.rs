@@ -13,7 +13,7 @@ use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Record, Violation};
 use crate::context::Context;
 use crate::history::repair::Query;
 use crate::history::{Fetch, FetchId, Fetched, Merge, Output, Purpose, RepairStatus, Retention};
-use crate::wire::repair_frame::RepairFrame;
+use crate::wire::repair_frame::{Answer, RepairFrame};
 
 mod asker;
 mod rounds;
@@ -152,7 +152,7 @@ impl Links {
         for rounds in linked.chain(&mut self.former_peers.0) {
             match channel {
                 Some(name) => rounds.add(name.clone(), cx.now.mono, cx.config.peering.channels),
-                None => rounds.add_all(cx.now.mono),
+                None => rounds.add_all_with_offers(cx.now.mono),
             }
             self.rechecks.add(cx.now.mono, ROUNDS);
         }
@@ -269,6 +269,9 @@ impl Links {
                 supplier.handle_request(cx, conn, request, link.max_payload)?
             }
             RepairFrame::Answer { answer, is_partial } => {
+                if let (Answer::Differs, Some(name)) = (&answer, asker.rounds.channel_to_offer()) {
+                    supplier.offer(name, cx.config.peering.channels); // V9.3
+                }
                 asker.handle_answer(answer)?;
                 if is_partial {
                     asker.rounds.note_incomplete();

@@ -26,6 +26,8 @@ pub(super) struct Rounds {
     due_at: Instant,
     /// When the next round of all channels is due.
     all_at: Instant,
+    /// Whether that round offers the channels that differ.
+    offers: bool,
     rest_until: Instant,
     no_repeat_before: Instant,
     pub(super) status: RepairStatus,
@@ -40,6 +42,7 @@ struct Round {
     /// If the peer may have further channels: the last name that it has listed.
     listed: Option<Name>,
     is_of_all: bool,
+    offers: bool,
     is_incomplete: bool,
     spans: u32,
 }
@@ -57,6 +60,7 @@ impl Rounds {
             due: BTreeSet::new(),
             due_at: now,
             all_at: now + DELAY,
+            offers: false,
             rest_until: now,
             no_repeat_before: now,
             status: RepairStatus {
@@ -82,8 +86,20 @@ impl Rounds {
         }
     }
 
-    pub(super) fn add_all(&mut self, now: Instant) {
+    fn add_all(&mut self, now: Instant) {
         self.all_at = self.all_at.min(now + DELAY);
+    }
+
+    /// The own archive has failed. Meanwhile, it may have denied the peer messages that it contains.
+    pub(super) fn add_all_with_offers(&mut self, now: Instant) {
+        self.offers = true;
+        self.add_all(now);
+    }
+
+    /// The channel that is being compared, if a difference has to be offered.
+    pub(super) fn channel_to_offer(&self) -> Option<&Name> {
+        let round = self.running.as_ref().filter(|round| round.offers)?;
+        round.channels.first()
     }
 
     /// Something may have been overlooked, such as an offer on a link that has failed.
@@ -125,6 +141,7 @@ impl Rounds {
             after: Span::ALL.after,
             listed,
             is_of_all,
+            offers: is_of_all && core::mem::take(&mut self.offers),
             is_incomplete: false,
             spans: 0,
         });
@@ -198,5 +215,6 @@ impl Rounds {
         ]
         .map(|at| at.micros_since(now));
         (self.status.node, &self.running, &self.due, times).hash(state);
+        self.offers.hash(state);
     }
 }

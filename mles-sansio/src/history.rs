@@ -126,7 +126,7 @@ pub enum Input {
         is_replica: bool,
     },
     /// The archive may have lost messages or payloads, or is usable again, so it has to be compared with
-    /// the peers soon.
+    /// the peers soon. The node also offers the channels that differ.
     Repair,
     /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
     RepairLater,

@@ -470,16 +470,28 @@ fn a_channel_that_is_not_kept_compares_as_equal() {
 /// V9.3
 #[test]
 fn an_archive_that_is_usable_again_offers_the_channels_that_differ() {
-    for has_failed in [false, true] {
-        let mut server = archive(&[1], &[]);
-        let peer = server.link(B, true);
-        if has_failed {
-            server.step(Input::Repair);
-        }
-        assert_eq!(list_room(&mut server, peer)["repair"], "compare");
+    let mut server = archive(&[1], &[]);
+    let peer = server.link(B, true);
+    let offers_after_difference = |server: &mut Server| {
         server.tell(peer, json!({"repair": "differs"}));
         let frames = server.envelopes_with(peer.conn, "repair");
-        let has_offered = frames.iter().any(|fields| fields["repair"] == "offer");
-        assert_eq!(has_offered, has_failed);
-    }
+        server.tell(peer, copies(0, "", ""));
+        frames.iter().any(|fields| fields["repair"] == "offer")
+    };
+    let end_of_list = json!({"repair": "channels", "channels": []});
+    server.step(Input::Repair);
+    // The first round is incomplete, so the node repeats it.
+    list_room(&mut server, peer);
+    server.tell(peer, json!({"repair": "failed"}));
+    exchange(&mut server, peer, end_of_list.clone());
+    server.wait(60 * SECOND);
+    assert_eq!(list_room(&mut server, peer)["repair"], "compare");
+    assert!(offers_after_difference(&mut server));
+    server.tell(peer, end_of_list);
+    // Two archives that always differ must not answer each other's offers with further offers.
+    assert_eq!(exchange(&mut server, peer, get("", ""))["repair"], "copies");
+    server.tell(peer, json!({"repair": "offer", "channels": [ROOM]}));
+    server.wait(9 * SECOND);
+    assert_eq!(sent(&mut server, peer)["repair"], "compare");
+    assert!(!offers_after_difference(&mut server));
 }

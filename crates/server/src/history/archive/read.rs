@@ -197,15 +197,17 @@ impl Rows for Channel<'_> {
     }
 
     fn holes(&self) -> Result<Vec<Hole>, Trouble> {
-        // A search silently skips rows whose keys are damaged, and a peer would then drop its own hole (V9.6).
+        // A search silently skips a row whose key is no longer a number. A peer would then drop its own hole (V9.6).
         for neighbour in [
             "SELECT channel FROM hole WHERE channel < ? ORDER BY channel DESC LIMIT 1",
             "SELECT channel FROM hole WHERE channel > ? ORDER BY channel LIMIT 1",
         ] {
             let mut select = self.connection.prepare_cached(neighbour)?;
-            select
-                .query_row([self.id], |row| row.get::<_, i64>(0))
-                .optional()?;
+            for channel in [self.id, ALL_CHANNELS] {
+                select
+                    .query_row([channel], |row| row.get::<_, i64>(0))
+                    .optional()?;
+            }
         }
         let select =
             "SELECT ts, server, seq, kind, found, channel FROM hole WHERE channel IN (?, ?)";

@@ -88,3 +88,26 @@ fn an_export_leaves_a_log_that_it_cannot_use() {
         assert!(named(&copy, "-wal").exists());
     }
 }
+
+/// The index may belong to a server that is writing. SQLite refuses to follow a link to it.
+#[test]
+fn an_index_that_cannot_be_opened_fails_an_export_but_not_a_start() {
+    let (folder, copies) = (Folder::new("indexed"), Folder::new("indexed-copies"));
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.send("alice", "room", texts(0..3));
+    let older = host.history("room");
+    host.stop();
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.send("bob", "room", texts(3..4));
+    host.run_until("it is written", || count(&folder.file()) == Some(6));
+    let (copy, named) = (copies.file(), mles_common::io::file::with_suffix);
+    for end in ["", "-wal"] {
+        std::fs::copy(named(&folder.file(), end), named(&copy, end)).unwrap();
+    }
+    std::fs::write(copies.0.join("index"), "").unwrap();
+    std::os::unix::fs::symlink("index", named(&copy, "-shm")).unwrap();
+    let error = export(&copy, "room", |_| true).unwrap_err();
+    assert!(error.contains("can't read the latest messages"), "{error}");
+    let other = Host::start(&copy, Config::default());
+    assert!(other.history("room").starts_with(&older));
+}

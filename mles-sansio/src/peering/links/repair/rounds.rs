@@ -90,7 +90,7 @@ impl Rounds {
         self.all_at = self.all_at.min(now + DELAY);
     }
 
-    /// The own archive has failed. Meanwhile, it may have denied the peer messages that it contains.
+    /// Schedules a round that also offers what differs. A failed archive may have denied messages that it contains.
     pub(super) fn add_all_with_offers(&mut self, now: Instant) {
         self.offers = true;
         self.add_all(now);
@@ -158,6 +158,7 @@ impl Rounds {
             self.no_repeat_before = now.mono + DAY.min(REPEAT_PER_SPAN * round.spans);
         }
         if round.is_incomplete {
+            self.offers |= round.offers;
             self.repeat(now.mono);
         } else if round.is_of_all {
             (self.status.compared_at, self.status.is_incomplete) = (Some(now.unix), false);

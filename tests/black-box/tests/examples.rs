@@ -8,6 +8,8 @@ fn bot() {
     let relay = Relay::to(server.address());
     let bot = start("bot", &[&relay.url(), "lobby", &fingerprint(&server)], &[]);
     bot.stderr().wait_for("connected");
+    // The server may not have read the bot's header yet, and the bot greets only those who join after it.
+    server.log().wait_for("joined: \"dicebot\"");
     let mut alice = server.join("alice", "lobby");
     alice.expect([
         &*header("dicebot", "lobby"),

@@ -115,9 +115,18 @@ impl Config {
     /// is a copy of the history must skip the entries for which this returns false.
     #[must_use]
     pub fn history_admits(&self, channel: &str, entry: &Entry) -> bool {
+        self.bounds_of(channel).admits(entry)
+    }
+
+    /// Whether the history evicts this entry before older ones, because the entry is large (M3.12).
+    #[must_use]
+    pub fn history_evicts_early(&self, channel: &str, entry: &Entry) -> bool {
+        entry.cost() > self.bounds_of(channel).share()
+    }
+
+    fn bounds_of(&self, channel: &str) -> Bounds {
         let is_personal = ReservedName::of(channel) == Some(ReservedName::Personal);
         self.bounds(CHANNEL_COST + channel.len() as u64, is_personal)
-            .admits(entry)
     }
 
     /// The limits on the history of a channel that costs `fixed_cost` bytes without its entries.

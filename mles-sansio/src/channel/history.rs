@@ -47,7 +47,7 @@ impl Bounds {
     }
 
     /// Cost above which an entry leaves before those that cost less, in bytes (M3.12).
-    fn share(&self) -> u64 {
+    pub(super) fn share(&self) -> u64 {
         self.bytes / (self.limit as u64).saturating_mul(2)
     }
 }

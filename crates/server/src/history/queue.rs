@@ -131,7 +131,13 @@ impl Queue {
         if state.cost < state.thinned_cost + state.thinned_cost.clamp(least, most) {
             return;
         }
-        let Waiting { new, changes, .. } = &mut state.waiting;
+        let Waiting {
+            new,
+            changes,
+            has_skipped_large,
+            ..
+        } = &mut state.waiting;
+        let config = node.config();
         // Most evicted messages have the same channel and origin as the next one.
         let mut newest: Option<Stored> = None;
         let mut note = |it: Stored| {
@@ -139,6 +145,7 @@ impl Queue {
         };
         for evicted in new.extract_if(.., |it| !node.holds(&it.channel, &it.record)) {
             state.cost -= evicted.record.cost();
+            *has_skipped_large |= config.history_evicts_early(&evicted.channel, &evicted.record);
             if evicted.is_announcement() {
                 continue;
             }

@@ -17,7 +17,7 @@ use crate::history::queue::{Changes, Queue, Stored, Waiting};
 use crate::history::waiter::{CopyReport, Waiter};
 use crate::observe::metrics::HistoryFile;
 use care::Care;
-use complete::Comparison;
+use complete::{Comparison, Displaced};
 use marks::Marks;
 
 mod care;
@@ -43,6 +43,7 @@ pub struct Writer {
     policy: Policy,
     pending: Pending,
     comparison: Comparison,
+    displaced: Displaced,
     deferral: deferral::Deferral,
     marks: Marks,
     care: Care,
@@ -97,6 +98,7 @@ impl Writer {
             .and_then(|database| database.next_upkeep(now))
             .into_iter()
             .chain(self.deferral.deadline)
+            .chain(self.displaced.due_at())
             .min();
         let result = match self.policy.next(now, next_upkeep, || self.queue.is_saved()) {
             Operation::Take { not_before, until } => return self.take(now, not_before, until),
@@ -181,6 +183,7 @@ impl Writer {
         self.pending
             .changes
             .append(std::mem::take(&mut taken.changes));
+        self.displaced.may_exist |= taken.has_skipped_large;
         self.pending.waiters.append(&mut taken.waiters);
         self.pending.vacuums.append(&mut taken.vacuums);
     }
@@ -215,7 +218,7 @@ impl Writer {
             self.queue.inbox.send(Input::Repair); // V9.3
         }
         let is_large = opened(&mut self.database)?.is_large();
-        self.succeed(is_large)
+        self.succeed(is_large || self.displaced.due_at().is_some_and(|at| at <= now))
     }
 
     /// Adds the turn and the changes to the transaction, and commits it.

@@ -51,7 +51,15 @@ impl Database {
             return Ok(());
         }
         let cost: u64 = new.iter().map(|it| it.record.cost()).sum();
-        let pages = i64::try_from(cost / u64::from(PAGE_SIZE)).unwrap_or(i64::MAX);
+        self.free(i64::try_from(cost / u64::from(PAGE_SIZE)).unwrap_or(i64::MAX))
+    }
+
+    /// Deletes all entries that the node has dropped.
+    pub(crate) fn remove_dropped(&mut self) -> Result<(), Trouble> {
+        self.free(i64::MAX)
+    }
+
+    fn free(&mut self, pages: i64) -> Result<(), Trouble> {
         while (self.free_pages()? <= pages || self.used()? > self.limit)
             && let Some(first) = self.dropped.pop()
         {

@@ -40,6 +40,8 @@ pub(crate) struct Waiting {
     pub(crate) new: Vec<Stored>,
     /// When the first of them was queued.
     pub(crate) oldest: Option<Instant>,
+    /// Whether thinning has removed a large entry from them.
+    pub(crate) has_skipped_large: bool,
     pub(crate) changes: Changes,
     pub(crate) turn: Turn,
     /// Each gets a signal after the next commit.

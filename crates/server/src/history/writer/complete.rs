@@ -19,6 +19,35 @@ pub(super) struct Comparison {
     rows: HashMap<u64, i64>,
     /// The cost of the listed entries, in bytes.
     held: u64,
+    /// Whether the queue has skipped a large entry since the start of the list.
+    has_skipped_large: bool,
+}
+
+/// Time between two comparisons that remove displaced rows.
+const DISPLACED_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Rows that the window has evicted for a large entry, which the queue has skipped.
+///
+/// Usually the rows that the node has dropped can stay, because a restart evicts them again. Without the large entry,
+/// a restart would bring them back, and a client that was told of their loss would get them after newer messages.
+#[derive(Debug)]
+pub(super) struct Displaced {
+    pub(super) may_exist: bool,
+    not_before: Instant,
+}
+
+impl Displaced {
+    pub(super) fn new(now: Instant) -> Self {
+        Self {
+            may_exist: false,
+            not_before: now,
+        }
+    }
+
+    /// When a comparison has to remove them.
+    pub(super) fn due_at(&self) -> Option<Instant> {
+        self.may_exist.then_some(self.not_before)
+    }
 }
 
 impl Writer {
@@ -29,7 +58,7 @@ impl Writer {
         database.measure_window()?;
         self.comparison = Comparison {
             rows: database.numbers()?,
-            held: 0,
+            ..Comparison::default()
         };
         self.queue.begin_list();
         self.queue.inbox.send(Message::ListHistory);
@@ -40,6 +69,7 @@ impl Writer {
     pub(super) fn compare(&mut self, now: Instant, mut taken: Waiting) -> Result<(), Trouble> {
         let corrections = taken.changes.corrections.clone();
         self.keep(&mut taken);
+        self.comparison.has_skipped_large |= taken.has_skipped_large;
         let database = opened(&mut self.database)?;
         corrections
             .iter()
@@ -63,7 +93,7 @@ impl Writer {
             database.record_deletions(&taken.listed_deletions)?;
         }
         if taken.ends_list {
-            return self.end_comparison(taken.is_closed);
+            return self.end_comparison(now, taken.is_closed);
         }
         if self
             .policy
@@ -78,8 +108,17 @@ impl Writer {
     }
 
     /// Commits. If the file is too large, later transactions delete what the node has dropped.
-    fn end_comparison(&mut self, is_closed: bool) -> Result<(), Trouble> {
-        let Comparison { rows, held } = std::mem::take(&mut self.comparison);
+    fn end_comparison(&mut self, now: Instant, is_closed: bool) -> Result<(), Trouble> {
+        let Comparison {
+            rows,
+            held,
+            has_skipped_large,
+        } = std::mem::take(&mut self.comparison);
+        // The archive may still need rows to fill its holes.
+        let removes_all = self.displaced.may_exist
+            && self.policy.is_complete()
+            && self.missed_kept.is_none()
+            && !self.queue.is_overflowing();
         let database = opened(&mut self.database)?;
         let used = database.used()?;
         let all = rows.len().max(1) as u64;
@@ -89,11 +128,20 @@ impl Writer {
         database.limit = own.max(2 * held) + self.queue.machine.scale().of(TRIM_MIN);
         dropped.sort_unstable_by(|one, other| other.cmp(one));
         // A node that has ended has not seen its predecessor's rows, and so has recorded no losses for them.
-        database.dropped = match used > database.limit && !is_closed {
+        database.dropped = match (removes_all || used > database.limit) && !is_closed {
             true => dropped,
             false => Vec::new(),
         };
+        if removes_all {
+            database.remove_dropped()?;
+        }
         self.commit()?;
+        if self.displaced.may_exist {
+            self.displaced = Displaced {
+                may_exist: has_skipped_large || !removes_all,
+                not_before: now + DISPLACED_INTERVAL,
+            };
+        }
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;

@@ -10,7 +10,7 @@ use mles_sansio::Now;
 use mles_sansio::history::Fetch;
 
 use super::care::Care;
-use super::complete::Comparison;
+use super::complete::{Comparison, Displaced};
 use super::deferral::Deferral;
 use super::log::LOG_MAX;
 use super::marks::Marks;
@@ -74,6 +74,7 @@ impl Storage {
             policy: Policy::new(machine.now()),
             pending: Pending::default(),
             comparison: Comparison::default(),
+            displaced: Displaced::new(machine.now()),
             deferral: Deferral::default(),
             marks,
             care: Care::new(machine.now()),

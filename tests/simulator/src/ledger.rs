@@ -108,6 +108,8 @@ pub(crate) struct Ledger<'a> {
 
 struct Message {
     channel: usize,
+    /// Its size with its envelope.
+    bytes: usize,
     /// The reader that has sent it, and the number of its run. `None` for HTTP.
     sender: Option<(usize, usize)>,
     /// One for each time that a server has accepted it.
@@ -231,9 +233,11 @@ impl<'a> Ledger<'a> {
         size: usize,
         sender: Option<(usize, usize)>,
     ) -> usize {
-        self.bytes += size + 150;
+        let bytes = size + 150;
+        self.bytes += bytes;
         self.messages.push(Message {
             channel,
+            bytes,
             sender,
             copies: Vec::new(),
             may_be_deleted: false,

@@ -165,7 +165,10 @@ impl Ledger<'_> {
                 && (!receipt.is_kept || keep == "latest")
                 && receipt.at <= delivery.at
         });
-        self.setup.limits.history_bytes < 1 << 20 && unkept.nth(1).is_some()
+        let limits = self.setup.limits;
+        // A channel whose only message does not fit its window is forgotten when its last link ends.
+        let is_too_large = self.messages[delivery.message].bytes as u64 > limits.channel_bytes;
+        (limits.history_bytes < 1 << 20 || is_too_large) && unkept.nth(1).is_some()
     }
 
     fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {

@@ -223,9 +223,7 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "archive-server": Text("URL", 1), example: &["https://archive.internal"];
     }
     "Sessions" {
-        /// Maximum size of one message. If a client sends a larger message, the server closes its session. Before
-        /// you allow more than 16MiB, upgrade programs that use version 0.2.0 of the Python library, which stops at
-        /// such a message.
+        /// Maximum size of one message. If a client sends a larger message, the server closes its session.
         "max-message": Number(Bytes, 4 * KIB..=GIB), default: "16MiB";
 
         /// Maximum amount of data that the server queues for a slow client. Above this limit, the server marks the

@@ -71,7 +71,7 @@ impl Snapshot {
         if let Some(keys) = &self.keys {
             let by_who = |column: usize| keys.by_who.iter().map(move |(who, counts)| (who, counts[column]));
             text.single("mles_keys", "Lines of the key file that are in use (--keys), and the shared key.", keys.rules);
-            text.single("mles_keys_outdated", "1 while the key file has an error or can't be read, so that the previous keys stay in use.", u8::from(keys.is_outdated));
+            text.single("mles_keys_outdated", "1 while the key file has an error or can't be read.", u8::from(keys.is_outdated));
             text.labelled("mles_key_joins_total", "Sessions that have joined, by the first column of their line in the key file.", "who", by_who(0));
             text.labelled("mles_key_refusals_total", "Clients with a known key that were refused or disconnected, by the first column of their line.", "who", by_who(1));
         }

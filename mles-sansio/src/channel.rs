@@ -121,7 +121,8 @@ impl Config {
     /// Whether the history evicts this entry before older ones, because the entry is large (M3.12).
     #[must_use]
     pub fn history_evicts_early(&self, channel: &str, entry: &Entry) -> bool {
-        entry.cost() > self.bounds_of(channel).share()
+        let bounds = self.bounds_of(channel);
+        bounds.admits(entry) && entry.cost() > bounds.share()
     }
 
     fn bounds_of(&self, channel: &str) -> Bounds {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
+use mles_sansio::Config;
 use mles_sansio::history::{Copies, Input};
 
 use crate::history::archive::readers::Readers;
@@ -35,6 +36,8 @@ pub(crate) use start::{Storage, start};
 pub struct Writer {
     path: PathBuf,
     settings: ArchiveSettings,
+    /// The node's settings.
+    config: Config,
     /// `None` while the file can't be opened.
     database: Option<Database>,
     readers: Arc<Readers>,
@@ -156,7 +159,7 @@ impl Writer {
         self.keep(&mut taken);
         self.policy.took(now, taken.is_closed);
         if !is_complete {
-            self.delayed += taken.new.len() as u64;
+            self.discard(&taken.new);
             self.answer_requests();
             return Next::Now;
         }
@@ -173,6 +176,13 @@ impl Writer {
         }
         (self.pending.new, self.pending.turn) = (taken.new, turn);
         Next::Now
+    }
+
+    /// The file can't take these entries. Its repair adds those that the window still has.
+    fn discard(&mut self, entries: &[Stored]) {
+        self.delayed += entries.len() as u64;
+        let is_large = |it: &Stored| self.config.history_evicts_early(&it.channel, &it.record);
+        self.displaced.may_exist |= entries.iter().any(is_large);
     }
 
     /// Takes what has to outlive a failed transaction.
@@ -304,7 +314,8 @@ impl Writer {
     fn fail(&mut self, trouble: Trouble) {
         let (is_first, is_in_use) = (self.policy.is_complete(), matches!(trouble, Trouble::InUse));
         self.policy.failed(self.queue.machine.now(), is_in_use);
-        self.delayed += std::mem::take(&mut self.pending.new).len() as u64;
+        let new = std::mem::take(&mut self.pending.new);
+        self.discard(&new);
         self.comparison = Comparison::default();
         self.pending.copies.clear();
         self.queue.set_writer(WriterState::Failed);

@@ -26,7 +26,7 @@ pub(super) struct Comparison {
 /// Time between two comparisons that remove displaced rows.
 const DISPLACED_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Rows that the window has evicted for a large entry, which the queue has skipped.
+/// Rows that the window has evicted for a large entry that has never reached the file.
 ///
 /// Usually the rows that the node has dropped can stay, because a restart evicts them again. Without the large entry,
 /// a restart would bring them back, and a client that was told of their loss would get them after newer messages.
@@ -118,7 +118,15 @@ impl Writer {
         let removes_all = self.displaced.may_exist
             && self.policy.is_complete()
             && self.missed_kept.is_none()
+            && !self.care.needs_adoption
             && !self.queue.is_overflowing();
+        // A removal that fails is not repeated, because it may be what fills the disk.
+        if self.displaced.may_exist {
+            self.displaced = Displaced {
+                may_exist: has_skipped_large || !removes_all,
+                not_before: now + DISPLACED_INTERVAL,
+            };
+        }
         let database = opened(&mut self.database)?;
         let used = database.used()?;
         let all = rows.len().max(1) as u64;
@@ -136,12 +144,6 @@ impl Writer {
             database.remove_dropped()?;
         }
         self.commit()?;
-        if self.displaced.may_exist {
-            self.displaced = Displaced {
-                may_exist: has_skipped_large || !removes_all,
-                not_before: now + DISPLACED_INTERVAL,
-            };
-        }
         if !self.policy.is_complete() {
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;

@@ -67,6 +67,7 @@ impl Storage {
         let mut writer = Writer {
             path,
             settings: settings.clone(),
+            config: node.config().clone(),
             database: None,
             readers: readers.clone(),
             queue: queue.clone(),

@@ -125,6 +125,9 @@ def state(reader: ssl.SSLSocket) -> str:
     # A download gets 404 if the history has evicted its message.
     if start in (b"HTTP/1.1 503", b"HTTP/1.1 404"):
         return f"with {start[-3:].decode()}"
+    # The server can drop a slow reader's queue before it has written any of it.
+    if start.startswith(b"\x88") and int.from_bytes(start[2:4], "big") == 4008:
+        return "closed as slow"
     if start.startswith((b"HTTP/1.1 4", b"\x88")):
         return f"invalid: {start!r}"
     return "served" if start else "waiting or closed"

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Accepted, Ledger, Message, Reader, Receipt, Violation};
+use super::{Accepted, Gap, Ledger, Message, Reader, Receipt, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
 
@@ -147,7 +147,14 @@ impl Ledger<'_> {
         let may_forget = may_forget
             || self.setup.limits.channel_bytes < self.bytes as u64
                 && self.setup.servers[setup.server].keep[setup.channel] == "latest";
-        // The same applies if a peer's messages evict one while a joiner waits, although the joiner still gets it.
+        // The same applies if new messages evict one while a joiner waits, although the joiner still gets it.
+        // It waits for a peer, or for the archive to refill the window.
+        let has_waited = |gap: &Gap| {
+            reader.deliveries.iter().any(|delivery| {
+                let mut copies = self.messages[delivery.message].copies.iter();
+                copies.any(|copy| (delivery.connected_at..gap.at).contains(&copy.at()))
+            })
+        };
         let of_channel = self
             .messages
             .iter()
@@ -156,7 +163,7 @@ impl Ledger<'_> {
             || self.setup.limits.channel_bytes < self.bytes as u64;
         let may_forget = may_forget
             || may_evict
-                && !self.is_single()
+                && (!self.is_single() || reader.gaps.first().is_some_and(has_waited))
                 && matches!(
                     self.setup.servers[setup.server].keep[setup.channel],
                     "" | "latest"

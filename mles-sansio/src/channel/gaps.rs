@@ -47,9 +47,15 @@ impl Comparison<'_> {
                 Noticed::After(seq) => latest_own.is_none_or(|latest| latest <= seq),
                 Noticed::Earlier => is_recent || latest_own.is_none(),
             };
-            is_wanted && is_news
+            is_wanted && is_news && !self.is_deleted(mark)
         };
         self.losses().any(counts) || self.lacks_expired(left_at) || self.is_unplaced() // V2.2, V2.3
+    }
+
+    /// Whether all messages of a loss are deleted (V2.1). A peer's loss can also stand for messages of unknown origin.
+    fn is_deleted(&self, mark: &Mark) -> bool {
+        let deletion = self.deletions.find(&self.channel.name, mark.id());
+        mark.origin == self.own && deletion.is_some_and(|it| it.range.low <= 1)
     }
 
     /// Whether the replay omits an expired message, and the client cannot have been told of that (V4.2).

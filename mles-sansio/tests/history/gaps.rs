@@ -1,7 +1,7 @@
 //! Losses, and who is told of them (spec: V2).
 
 use mles_sansio::NodeId;
-use mles_sansio::history::{Loss, Retention};
+use mles_sansio::history::{Deletion, IdRange, Input, Loss, Retention};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, Server, config, erase, id, record};
@@ -48,6 +48,19 @@ fn announcements_and_deleted_messages_are_no_losses() {
     for it in posted {
         assert!(!has_gap(&mut server, json!({"since": it.id().to_string()})));
     }
+}
+
+#[test]
+fn a_loss_ends_when_all_of_its_messages_are_deleted() {
+    // V2.1
+    let mut server = Server::new(2);
+    let posted = server.post("m1 m2 m3 m4");
+    let (last_lost, newest) = (posted[1].id(), posted[1].ts);
+    server.step(erase(&posted[1]));
+    assert!(has_gap(&mut server, json!({"start": 1})), "m1 is lost");
+    let all = IdRange::new(last_lost.server, 1, last_lost.number);
+    server.step(Input::Erase(Deletion::new(ROOM.into(), all, newest)));
+    assert!(!has_gap(&mut server, json!({"start": 1})));
 }
 
 #[test]

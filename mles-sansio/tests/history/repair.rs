@@ -360,6 +360,20 @@ fn only_an_archive_of_latest_messages_lists_what_it_has_replaced() {
     }
 }
 
+/// V9.6: the peer lacks messages before number 6, which this archive has never had either.
+#[test]
+fn an_archive_of_latest_messages_does_not_fill_a_vague_hole() {
+    let mut server = Server::with(config(9), Retention::Latest);
+    server.step(Input::EnableRepair { is_replica: false });
+    server.store.records.push(record(A, 1, 1));
+    let (peer, _) = asking(&mut server);
+    server.tell(peer, copies(1, "", &hole(6)));
+    server.forward(peer, &record(A, 6, 6));
+    let request = get("00000000000a.1.3 00000000000a.6.6", &hole(6));
+    let holes = exchange(&mut server, peer, request)["holes"].take();
+    assert!(holes.as_str().unwrap().contains(&hole(6)), "{holes}");
+}
+
 /// Links the peer B, which supplies one copy.
 fn supply(server: &mut Server, copy: &Record) {
     let (peer, _) = asking(server);

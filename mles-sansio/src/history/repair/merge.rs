@@ -112,8 +112,10 @@ impl Copies {
             {
                 end.ts = next.ts.saturating_sub(1);
             }
+            // An archive of latest messages has no missed holes, but must doubt the numbers before a vague one too.
             let follows = |message: &Archived| {
-                message.record.id().server == end.id.server && message.record.seq > end.id.number
+                let id = message.record.id();
+                id.server == end.id.server && (id > end.id || id == end.id && wanted.only_latest)
             };
             // An expired message counts as accepted (V5.6), so it must not be the newest of its server.
             if (wanted.only_latest || end.ts < wanted.start) && merge.messages.iter().any(follows) {

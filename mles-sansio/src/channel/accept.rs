@@ -94,9 +94,6 @@ impl Channel {
         } else {
             // S2.5: the other end may have corrected its dates before this node does.
             entry.ts = self.versions.record(origin, seq, ts, origins);
-            if entry.ts > ts {
-                self.history.losses.keep_after(entry);
-            }
         }
         self.last_ts = self.last_ts.max(entry.ts);
     }

@@ -120,16 +120,6 @@ impl Losses {
         }
     }
 
-    /// An entry has got a later date than its peer gave it. A loss that follows the entry must not be older.
-    #[cold]
-    pub(crate) fn keep_after(&mut self, entry: &Entry) {
-        for mark in self.own.iter_mut().chain(&mut self.inherited) {
-            if mark.origin == entry.origin && mark.seq > entry.seq {
-                mark.ts = mark.ts.max(entry.ts);
-            }
-        }
-    }
-
     pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
         self.own
             .iter_mut()

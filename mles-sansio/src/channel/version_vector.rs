@@ -72,6 +72,11 @@ impl VersionVector {
         self.latest.get(&origin).map(|newest| newest.seq)
     }
 
+    /// The time stamp of the newest accepted message of an origin, if it is remembered.
+    pub(crate) fn latest_ts(&self, origin: NodeId) -> Option<u64> {
+        self.latest.get(&origin).map(|newest| newest.ts)
+    }
+
     /// The lowest and the highest recorded number of the origin whose ids have this server.
     pub(crate) fn numbers_of(&self, server: u64) -> Option<(u64, u64)> {
         let (origin, numbers) = self

@@ -135,6 +135,17 @@ fn a_reported_loss_is_recorded_and_passed_on() {
 }
 
 #[test]
+fn a_loss_is_no_older_than_the_previous_message_of_its_origin() {
+    // V5.3
+    let mut server = Server::kept(9);
+    let peer = server.joined_link(A);
+    server.forward(peer, &record(A, 1, 50));
+    server.report_lost(peer, &record(A, 2, 2));
+    let loss = Loss::new(ROOM.into(), A, 2, START + 50);
+    assert_eq!(server.store.holes, [loss]);
+}
+
+#[test]
 fn the_loss_of_an_accepted_message_is_ignored() {
     // V5.3
     let mut server = Server::kept(9);

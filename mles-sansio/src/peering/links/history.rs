@@ -105,6 +105,9 @@ impl Links {
             if is_ahead(loss.ts, cx.now) {
                 loss.ts = loss.ts.min(cx.now.unix.max(channel.last_ts));
             }
+            // This node may have corrected the date of the origin's previous message differently (S2.5).
+            let previous = channel.versions.latest_ts(loss.origin);
+            loss.ts = loss.ts.max(previous.unwrap_or(0));
             let effect = Effect::Hole(conn, group, Box::new(loss));
             self.effects.push_back(effect);
         }

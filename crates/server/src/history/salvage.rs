@@ -144,7 +144,7 @@ impl Replacement {
                 "--keep: some records of old deletions were unreadable, so a peer that has missed those deletions can bring their messages back"
             );
         }
-        let nameless = names::recover_window(&mut source, &target)?;
+        let nameless = names::recover_window(&mut source, &target, has_archive)?;
         holes::record_in_window(&target, &damage)?;
         self.result.may_lack_more = nameless > 0
             || ["entry", "lost", "kept"]

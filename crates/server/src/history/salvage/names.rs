@@ -14,6 +14,7 @@ const INTO_KEPT: &str = "INSERT OR IGNORE INTO kept (id, name, retention)";
 pub(super) fn recover_window(
     source: &mut Source<'_>,
     target: &Connection,
+    has_archive: bool,
 ) -> Result<usize, Trouble> {
     from_index(
         source,
@@ -21,6 +22,20 @@ pub(super) fn recover_window(
         "channel",
         "INSERT OR IGNORE INTO channel VALUES (?, ?)",
     )?;
+    let nameless = "SELECT 1 FROM entry WHERE channel NOT IN (SELECT id FROM channel)";
+    if has_archive && target.prepare(nameless)?.exists([])? {
+        // The window may have the only copy of a confirmed message. Its older messages show the name in the archive.
+        // Two channels can get the same message at the same time, so the match must be unique in both directions.
+        target.execute_batch(
+            "WITH pair AS MATERIALIZED (SELECT DISTINCT entry.channel AS id, name \
+             FROM archived CROSS JOIN entry ON entry.ts = archived.ts JOIN kept ON kept.id = archived.channel \
+             WHERE archived.seq = entry.seq AND archived.uid = entry.uid \
+             AND (archived.payload = entry.payload OR size = octet_length(entry.payload))) \
+             INSERT OR IGNORE INTO channel SELECT id, name FROM pair \
+             WHERE id IN (SELECT id FROM pair GROUP BY id HAVING count(*) = 1) \
+             AND name IN (SELECT name FROM pair GROUP BY name HAVING count(*) = 1)",
+        )?;
+    }
     Ok(target.execute(
         "DELETE FROM entry WHERE channel NOT IN (SELECT id FROM channel)",
         [],

@@ -144,6 +144,22 @@ fn pages_without_messages_cost_no_message() {
 }
 
 #[test]
+fn the_archive_names_a_channel_of_the_window_unless_two_channels_match() {
+    let twin = "INSERT INTO entry (channel, origin, seq, ts, uid, payload) \
+                SELECT 2, origin, seq, ts, uid, payload FROM entry";
+    for (has_twin, rows) in [(false, 1), (true, 0)] {
+        let file = Fixture::new();
+        if has_twin {
+            file.execute(twin);
+        }
+        file.destroy_roots(&["channel", "sqlite_autoindex_channel_1"]);
+        assert_eq!(file.salvage(), (0, has_twin));
+        let named = "SELECT count(*) FROM message WHERE channel = 'room'";
+        assert_eq!(file.number(named), rows);
+    }
+}
+
+#[test]
 fn an_altered_deletion_removes_no_further_messages() {
     let file = Fixture::new();
     let deletions =

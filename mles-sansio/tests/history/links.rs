@@ -135,6 +135,17 @@ fn a_reported_loss_is_recorded_and_passed_on() {
 }
 
 #[test]
+fn an_earlier_loss_reaches_the_peer_that_has_reported_a_later_one() {
+    // V5.3
+    let mut server = Server::kept(9);
+    let (first, second) = (server.joined_link(B), server.joined_link(C));
+    server.report_lost(first, &record(A, 3, 3));
+    server.report_lost(second, &record(A, 1, 1));
+    assert_eq!(server.take(first.conn), "lost(1)");
+    assert_eq!(holes(&server), [3]);
+}
+
+#[test]
 fn a_loss_is_no_older_than_the_previous_message_of_its_origin() {
     // V5.3
     let mut server = Server::kept(9);

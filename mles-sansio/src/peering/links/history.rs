@@ -7,7 +7,7 @@ use super::channel_sync::ChannelSync;
 use super::link::Link;
 use super::{Effect, Links};
 use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
-use crate::channel::Mark;
+use crate::channel::{Mark, Noticed};
 use crate::context::Context;
 use crate::history::calendar::is_ahead;
 use crate::history::wire::HistoryFrame;
@@ -99,15 +99,22 @@ impl Links {
         let is_accepted = loss.origin == cx.node_id || is_counted; // V5.3
         // This is decided before the next message is accepted, which may become a newer loss itself.
         let mut known = channel.history.losses.own();
-        let is_known = known.any(|it| it.origin == loss.origin && it.seq >= loss.seq);
-        if !is_accepted && !is_known {
-            // V5.3: F1.6 holds back only the messages that a wrong clock has dated, and not their losses.
-            if is_ahead(loss.ts, cx.now) {
-                loss.ts = loss.ts.min(cx.now.unix.max(channel.last_ts));
-            }
-            // This node may have corrected the date of the origin's previous message differently (S2.5).
-            let previous = channel.versions.latest_ts(loss.origin);
-            loss.ts = loss.ts.max(previous.unwrap_or(0));
+        let known = known.find(|it| it.origin == loss.origin).map(|it| it.seq);
+        if is_accepted || known == Some(loss.seq) {
+            return None;
+        }
+        // V5.3: F1.6 holds back only the messages that a wrong clock has dated, and not their losses.
+        if is_ahead(loss.ts, cx.now) {
+            loss.ts = loss.ts.min(cx.now.unix.max(channel.last_ts));
+        }
+        // This node may have corrected the date of the origin's previous message differently (S2.5).
+        let previous = channel.versions.latest_ts(loss.origin);
+        loss.ts = loss.ts.max(previous.unwrap_or(0));
+        if known > Some(loss.seq) {
+            // The peer that has reported the later loss drops it if that message arrives after all.
+            let mark = Mark::of(&loss, Noticed::Earlier);
+            self.report_loss(cx, group, Some(conn), mark);
+        } else {
             let effect = Effect::Hole(conn, group, Box::new(loss));
             self.effects.push_back(effect);
         }

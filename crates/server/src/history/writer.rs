@@ -189,6 +189,7 @@ impl Writer {
     fn keep(&mut self, taken: &mut Waiting) {
         for correction in &taken.changes.corrections {
             self.pending.turn.correct_dates(correction);
+            self.marks.newest = correction.apply(self.marks.newest);
         }
         self.pending
             .changes

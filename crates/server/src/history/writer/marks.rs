@@ -24,7 +24,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Marks {
     node: NodeId,
     /// The latest date at the start. Lost messages are later, even if the clock is not.
-    newest: u64,
+    pub(super) newest: u64,
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,

@@ -96,6 +96,13 @@ impl Forgotten {
         }
     }
 
+    /// Whether the node may have had a message of this time before it forgot the channel.
+    pub(crate) fn may_contain(&self, name: &str, ts: u64) -> bool {
+        let recent = self.recent.iter().filter(|channel| *channel.name == *name);
+        let mut lost = recent.map(|channel| &channel.lost).chain(&self.earlier);
+        lost.any(|lost| lost.ts >= ts)
+    }
+
     /// The losses that a new channel starts with.
     pub(super) fn inheritance(&self, name: &str) -> Vec<Mark> {
         let channel = self.recent.iter().find(|channel| *channel.name == *name);

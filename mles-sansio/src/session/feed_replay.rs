@@ -37,7 +37,13 @@ enum Start {
 }
 
 impl Start {
-    fn find(cursor: Option<Cursor>, sources: &[Source<'_>], started: u64) -> Self {
+    /// `may_be_repeated` says whether a peer may have supplied a channel's message of a time again. Its place is then
+    /// after messages that are newer.
+    fn find(
+        cursor: Option<Cursor>,
+        sources: &[Source<'_>],
+        may_be_repeated: impl Fn(&str, u64) -> bool,
+    ) -> Self {
         let Some(cursor) = cursor else {
             return Self::Anywhere;
         };
@@ -45,13 +51,12 @@ impl Start {
             let newest = channel.history.newest_messages();
             let mut later = newest.take_while(|(_, it)| it.ts >= cursor.ts());
             let found = later.find(|(_, it)| cursor.is_of(&channel.name, it.id(), it.ts));
-            Some(found?.0)
+            let (place, _) = found?;
+            let is_restored = matches!(place, Place::Restored(..));
+            (is_restored || !may_be_repeated(&channel.name, cursor.ts())).then_some(place)
         };
         // If two messages have the same cursor, the earlier one loses nothing.
         let place = sources.iter().filter_map(place_in).min();
-        // A peer may have supplied the message again, after messages that are newer.
-        let place =
-            place.filter(|place| cursor.ts() >= started || matches!(place, Place::Restored(..)));
         place.map_or(Self::AtTime(cursor), |place| Self::After(cursor, place))
     }
 
@@ -178,12 +183,11 @@ impl Feed {
         // V8.5: the date of the cursor's message has been corrected.
         let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
         let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
-        let start = Start::find(
-            cursor.filter(is_usable),
-            &sources,
-            cx.wall_clock.started + cx.peer_lead,
-        )
-        .or_by_time(&sources, merged);
+        let may_be_repeated = |name: &str, ts| {
+            ts < cx.wall_clock.started + cx.peer_lead || cx.channels.forgotten.may_contain(name, ts)
+        };
+        let start = Start::find(cursor.filter(is_usable), &sources, may_be_repeated)
+            .or_by_time(&sources, merged);
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         // Messages from before this run resume by their time, so the confirmation names the latest of them.
         let rank =
@@ -289,7 +293,7 @@ impl Feed {
             start.misses(lost) || matches!(start, Start::Anywhere) && !lost.has_expired && may_match
         };
         // Without a store, an earlier run has taken its messages with it.
-        let is_of_earlier_run = matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started && matches!(Start::find(Some(it), sources, 0), Start::AtTime(_)));
+        let is_of_earlier_run = matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started && matches!(Start::find(Some(it), sources, |_, _| false), Start::AtTime(_)));
         let is_before = |cursor: Cursor| {
             forgotten
                 .of_all_channels

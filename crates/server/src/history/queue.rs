@@ -280,6 +280,8 @@ impl Queue {
         taken.is_closed = state.is_closed;
         if with_turn {
             taken.turn = state.backlog.take_turn(&mut taken.waiters);
+            // A hole has no cost, so the backlog does not wait for its commit.
+            state.has_archive_changes |= taken.turn.has_hole();
         }
         Ok(taken)
     }

@@ -49,6 +49,8 @@ pub(crate) struct Calendar {
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
+    /// The date of the newest entry at that time, if it was ahead of the clock.
+    pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
     last_given: u64,
@@ -139,7 +141,7 @@ impl Calendar {
         if (self.floor..=self.floor.saturating_add(AHEAD_MAX)).contains(&latest_date)
             && self.trusted.is_some_and(|trusted| trusted.lead == 0)
         {
-            self.floor = latest_date;
+            (self.floor, self.newest_right) = (latest_date, latest_date);
         }
         self.floor
     }

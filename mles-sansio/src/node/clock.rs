@@ -49,7 +49,10 @@ impl Node {
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
         let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
-        let (mut groups, mut floor) = (Vec::new(), floor.min(cx.now.unix));
+        // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
+        let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
+        let newest_right = newest_right.filter(|date| *date <= latest_right);
+        let (mut groups, mut floor) = (Vec::new(), floor.min(now).max(newest_right.unwrap_or(0)));
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
             let history = &channel.history;
             let dates = history.iter().map(|record| record.ts);

@@ -220,6 +220,8 @@ impl<'a> Ledger<'a> {
     pub(crate) fn note_step(&mut self, step: Step) {
         self.may_trust_wrong_clock |=
             step.action == Action::ClockAhead && self.long_downtimes.contains(&step.target);
+        // Exception 4: the first commit of a new archive has only the clock to go by.
+        self.may_trust_wrong_clock |= step.action == Action::ClockAhead && step.at < SECOND / 100;
         self.steps.push(step);
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Deleted, Delivery, Ledger, Reader, Violation};
+use super::{Accepted, Deleted, Delivery, Gap, Ledger, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, seconds};
 
@@ -87,6 +87,13 @@ impl Ledger<'_> {
                     _ if is_member => false,
                     // Exception 2
                     Some(_) if kind.is_feed() && self.is_supplied_again(delivery) => true,
+                    // Exception 6
+                    Some(connected_at)
+                        if connected_at != delivery.connected_at
+                            && self.may_lack_date_of_id(reader, delivery) =>
+                    {
+                        true
+                    }
                     // Exception 3
                     Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
                     // Exception 2
@@ -150,6 +157,16 @@ impl Ledger<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether a poller has resumed with a gap notice, from a window that evicts large messages before older ones.
+    fn may_lack_date_of_id(&self, reader: &Reader, delivery: &Delivery) -> bool {
+        let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
+        let is_at_resume = |gap: &Gap| (delivery.connected_at..=delivery.at).contains(&gap.at);
+        reader.setup.kind == Kind::Poller
+            && matches!(keep, "" | "latest")
+            && self.setup.limits.channel_bytes < self.bytes as u64
+            && reader.gaps.iter().any(is_at_resume)
     }
 
     /// Whether a server without older messages may have forgotten the channel, and has got the message from a peer again.

@@ -59,7 +59,7 @@ impl Ledger<'_> {
                 .any(|step| step.at <= time && step.action.causes_doubt())
     }
 
-    fn backlog_limit(&self) -> usize {
+    pub(super) fn backlog_limit(&self) -> usize {
         (32 << 20) >> self.setup.limits.scale
     }
 

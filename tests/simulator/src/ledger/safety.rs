@@ -96,6 +96,12 @@ impl Ledger<'_> {
                     }
                     // Exception 3
                     Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
+                    // Exception 2: a full backlog has lost the first copy, so its sender has sent it again.
+                    None if !message.copies[0].receipts[0].is_promised
+                        && self.backlog_limit() <= self.bytes =>
+                    {
+                        true
+                    }
                     // Exception 2
                     None => {
                         !(is_certain

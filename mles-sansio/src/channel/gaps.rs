@@ -52,7 +52,8 @@ impl Comparison<'_> {
         self.losses().any(counts) || self.lacks_expired(left_at) || self.is_unplaced() // V2.2, V2.3
     }
 
-    /// Whether all messages of a loss are deleted (V2.1). A peer's loss can also stand for messages of unknown origin.
+    /// Whether all messages of a loss are deleted (V2.1).
+    /// Only this node's losses qualify, because a peer's loss can include messages of other origins.
     fn is_deleted(&self, mark: &Mark) -> bool {
         let deletion = self.deletions.find(&self.channel.name, mark.id());
         mark.origin == self.own && deletion.is_some_and(|it| it.range.low <= 1)

@@ -49,7 +49,7 @@ pub(crate) struct Calendar {
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
-    /// The date of the newest entry at that time, if it was ahead of the clock.
+    /// The date of the newest entry before the clock jumped. A peer's clock can put it ahead of this clock.
     pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,

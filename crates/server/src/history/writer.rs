@@ -189,7 +189,9 @@ impl Writer {
     fn keep(&mut self, taken: &mut Waiting) {
         for correction in &taken.changes.corrections {
             self.pending.turn.correct_dates(correction);
-            self.marks.newest = correction.apply(self.marks.newest);
+            if correction.channel.is_empty() {
+                self.marks.newest = correction.apply(self.marks.newest);
+            }
         }
         self.pending
             .changes

@@ -112,7 +112,8 @@ impl Copies {
             {
                 end.ts = next.ts.saturating_sub(1);
             }
-            // An archive of latest messages has no missed holes, but must doubt the numbers before a vague one too.
+            // A vague hole ends at a copied message. An archive of latest messages records it as expired, so that it
+            // still doubts the earlier numbers.
             let follows = |message: &Archived| {
                 let id = message.record.id();
                 id.server == end.id.server && (id > end.id || id == end.id && wanted.only_latest)

@@ -89,7 +89,7 @@ impl Links {
         }
     }
 
-    /// Reports a hole to the node, unless it has the message or knows of the loss.
+    /// Records a peer's loss, unless the node has the message. If a later loss is known, only passes it on.
     pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, mut loss: Loss) -> Option<()> {
         let group = cx.channels.id(&loss.channel)?;
         self.channel_mut(conn, group)

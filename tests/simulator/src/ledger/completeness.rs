@@ -163,11 +163,11 @@ impl Ledger<'_> {
             || self.setup.limits.channel_bytes < self.bytes as u64;
         let may_forget = may_forget
             || may_evict
-                && (!self.is_single() || reader.gaps.first().is_some_and(has_waited))
-                && matches!(
-                    self.setup.servers[setup.server].keep[setup.channel],
-                    "" | "latest"
-                )
+                && match self.setup.servers[setup.server].keep[setup.channel] {
+                    "" => !self.is_single(),
+                    "latest" => !self.is_single() || reader.gaps.first().is_some_and(has_waited),
+                    _ => false,
+                }
                 && reader.gaps.iter().all(|gap| gap.place == 0);
         // Exception 3: the id of a late message does not show that the reader has a newer one, which is evicted now.
         let follows_late_message = reader.gaps.first().is_some_and(|gap| {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Deleted, Delivery, Gap, Ledger, Reader, Violation};
+use super::{Accepted, Deleted, Delivery, Gap, Ledger, Message, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, seconds};
 
@@ -169,9 +169,15 @@ impl Ledger<'_> {
     fn may_lack_date_of_id(&self, reader: &Reader, delivery: &Delivery) -> bool {
         let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
         let is_at_resume = |gap: &Gap| (delivery.connected_at..=delivery.at).contains(&gap.at);
+        let limits = self.setup.limits;
+        let is_large = |message: &Message| {
+            message.channel == reader.setup.channel
+                && 2 * (message.bytes * limits.window) as u64 > limits.channel_bytes
+        };
         reader.setup.kind == Kind::Poller
             && matches!(keep, "" | "latest")
-            && self.setup.limits.channel_bytes < self.bytes as u64
+            && limits.channel_bytes < self.bytes as u64
+            && self.messages.iter().any(is_large)
             && reader.gaps.iter().any(is_at_resume)
     }
 

@@ -24,13 +24,17 @@ pub(super) fn recover_window(
     )?;
     let nameless = "SELECT 1 FROM entry WHERE channel NOT IN (SELECT id FROM channel)";
     if has_archive && target.prepare(nameless)?.exists([])? {
-        // The window may have the only copy of a confirmed message. Its older messages show the name in the archive.
+        // The window has the only copy of a deferred message. Older messages show their channel's name in the archive.
         // Two channels can get the same message at the same time, so the match must be unique in both directions.
+        // `dates` keeps the payloads out of the temporary index, which is in memory.
         target.execute_batch(
-            "WITH pair AS MATERIALIZED (SELECT DISTINCT entry.channel AS id, name \
-             FROM archived CROSS JOIN entry ON entry.ts = archived.ts JOIN kept ON kept.id = archived.channel \
-             WHERE archived.seq = entry.seq AND archived.uid = entry.uid \
-             AND (archived.payload = entry.payload OR size = octet_length(entry.payload))) \
+            "WITH dates AS MATERIALIZED (SELECT id, ts FROM entry), \
+             pair AS MATERIALIZED (SELECT DISTINCT entry.channel AS id, kept.name \
+             FROM kept CROSS JOIN guard ON guard.name = 'deferred ' || kept.id \
+             CROSS JOIN archived ON archived.channel = kept.id CROSS JOIN dates ON dates.ts = archived.ts \
+             CROSS JOIN entry ON entry.id = dates.id \
+             WHERE format('%012X', server) = hex(substr(entry.origin, 1, 6)) AND archived.seq = entry.seq \
+             AND archived.uid = entry.uid AND archived.sent IS entry.sent AND archived.payload = entry.payload) \
              INSERT OR IGNORE INTO channel SELECT id, name FROM pair \
              WHERE id IN (SELECT id FROM pair GROUP BY id HAVING count(*) = 1) \
              AND name IN (SELECT name FROM pair GROUP BY name HAVING count(*) = 1)",

@@ -149,6 +149,7 @@ fn the_archive_names_a_channel_of_the_window_unless_two_channels_match() {
                 SELECT 2, origin, seq, ts, uid, payload FROM entry";
     for (has_twin, rows) in [(false, 1), (true, 0)] {
         let file = Fixture::new();
+        file.execute("INSERT INTO guard SELECT 'deferred ' || id, 1 FROM kept");
         if has_twin {
             file.execute(twin);
         }

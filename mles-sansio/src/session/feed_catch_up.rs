@@ -128,6 +128,20 @@ impl FeedProgress {
         lacking.collect()
     }
 
+    /// The newest expired message of the windows that the feed lacks. An archive that is behind does not know of it.
+    fn newest_expired(&self, feed: &Feed, sources: &[Source<'_>]) -> Option<Position> {
+        let newest_of = |(channel, from): &Source<'_>| {
+            let mut messages = channel.history.newest_messages();
+            let (_, record) = messages.find(|(_, record)| record.ts < *from)?;
+            let key = FeedKey::new(Position::of(record), &channel.name);
+            let is_wanted = key > self.after
+                && key.cursor() != self.cursor
+                && record.ts >= feed.scope.hidden_before(&channel.name)?;
+            is_wanted.then_some(key.position)
+        };
+        sources.iter().filter_map(newest_of).max()
+    }
+
     /// Returns the frames for an answer, and whether another batch follows. `known_losses` is from [`fetch`](Self::fetch).
     pub(super) fn batch(
         &mut self,
@@ -143,6 +157,7 @@ impl FeedProgress {
             return (Vec::new(), true);
         }
         let has_failed = fetched.progress == Progress::Failed;
+        let is_behind = has_failed || fetched.progress == Progress::Behind;
         let mut archive = fetched.feed.map(|batch| *batch).unwrap_or_default();
         let last = archive
             .messages
@@ -151,10 +166,12 @@ impl FeedProgress {
             .map(|(key, _)| key.clone());
         // After a timeout, this can be the answer to an earlier request.
         archive.messages.retain(|(key, _)| *key > self.after);
+        let expired = is_behind.then(|| self.newest_expired(feed, &sources));
         let lost = self
             .losses(cx, feed, &sources, false)
             .into_iter()
-            .chain(evicted.iter().copied().filter(|_| has_failed));
+            .chain(evicted.iter().copied().filter(|_| has_failed))
+            .chain(expired.flatten());
         // A window also gains old messages from the store, which an earlier batch has sent from the archive.
         let arrived_from = if self.is_confirmed() {
             self.late

@@ -280,6 +280,8 @@ pub struct Window {
     pub(crate) skips: Vec<Position>,
     /// Whether the messages of several servers can alternate.
     pub(crate) has_peers: bool,
+    /// The server in the ids of this run.
+    pub(crate) own_server: u64,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

@@ -200,6 +200,14 @@ impl<A: Queries> View<A> {
     fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
         // Without peers, the messages of other servers are from earlier runs, which the watcher has passed.
         let passed = if self.window.has_peers { 0 } else { latest };
+        // In a rolling update, a later run overlaps with that of the message.
+        let held = self.window.messages.iter().map(Position::of);
+        let lost = self.window.losses.iter();
+        let known = held.chain(lost.map(|loss| Position::new(loss.ts, loss.id())));
+        let newer = known.clone().filter(|other| other.ts > latest);
+        let mut later_runs = BTreeSet::from_iter(newer.map(|other| other.id.server));
+        later_runs.insert(self.window.own_server);
+        later_runs.remove(&id.server);
         let (mut time, mut examined) = (passed, 0);
         self.scan_back(
             Position::before_time(latest),
@@ -207,7 +215,8 @@ impl<A: Queries> View<A> {
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
                 examined += 1;
                 let is_last = is_earlier || examined == REPEATED_MAX;
-                if is_earlier || is_last && self.window.has_peers {
+                let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);
+                if is_earlier || overlaps || is_last && self.window.has_peers {
                     time = record.ts;
                 }
                 match is_last {
@@ -217,9 +226,6 @@ impl<A: Queries> View<A> {
             },
         )?;
         // The window can know of later messages that a size limit has removed from the archive.
-        let held = self.window.messages.iter().map(Position::of);
-        let lost = self.window.losses.iter();
-        let known = held.chain(lost.map(|loss| Position::new(loss.ts, loss.id())));
         let later = known.filter(|other| other.id.server == id.server && other.id > id);
         Ok(later.map(|other| other.ts).fold(time, u64::min))
     }

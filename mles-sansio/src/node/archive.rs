@@ -235,6 +235,7 @@ impl Node {
                 .collect(),
             skips,
             has_peers: self.cx.config.peering.takes_peers() || self.links().next().is_some(),
+            own_server: EntryId::new(self.cx.node_id, 0).server,
             from,
             expired_before,
         })

@@ -200,7 +200,7 @@ impl<A: Queries> View<A> {
     fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
         // Without peers, the messages of other servers are from earlier runs, which the watcher has passed.
         let passed = if self.window.has_peers { 0 } else { latest };
-        // In a rolling update, a later run overlaps with that of the message.
+        // The exception is a later run, which overlaps with the message's run in a rolling update.
         let held = self.window.messages.iter().map(Position::of);
         let lost = self.window.losses.iter();
         let known = held.chain(lost.map(|loss| Position::new(loss.ts, loss.id())));

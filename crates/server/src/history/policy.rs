@@ -154,7 +154,7 @@ impl Policy {
         self.sync_by(now + SYNC_INTERVAL);
     }
 
-    /// The file is complete, and no transaction is open.
+    /// The file is complete, and no transaction is open. `is_large`: it has rows that a comparison has to remove.
     pub(super) fn succeeded(&mut self, is_large: bool) {
         (self.state, self.pause) = (State::Writing { is_large }, RETRY_MIN);
     }

@@ -118,7 +118,7 @@ impl Copies {
                 let id = message.record.id();
                 id.server == end.id.server && (id > end.id || id == end.id && wanted.only_latest)
             };
-            // An expired message counts as accepted (V5.6), so it must not be the newest of its server.
+            // An expired message counts as accepted (V5.6), so the archive must get that message or a later one.
             if (wanted.only_latest || end.ts < wanted.start) && merge.messages.iter().any(follows) {
                 merge.holes.push((HoleKind::Expired, end));
             } else if !wanted.only_latest {

@@ -59,6 +59,7 @@ impl Database {
         self.free(i64::MAX)
     }
 
+    /// Deletes dropped entries until more than this many pages are free, and the file has at most its limit.
     fn free(&mut self, pages: i64) -> Result<(), Trouble> {
         while (self.free_pages()? <= pages || self.used()? > self.limit)
             && let Some(first) = self.dropped.pop()

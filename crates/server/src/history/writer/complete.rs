@@ -107,7 +107,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Commits. If the file is too large, later transactions delete what the node has dropped.
+    /// Commits. If the file is too large, later transactions delete what the node has dropped. If some of those rows
+    /// may be [`Displaced`], this transaction deletes them all.
     fn end_comparison(&mut self, now: Instant, is_closed: bool) -> Result<(), Trouble> {
         let Comparison {
             rows,

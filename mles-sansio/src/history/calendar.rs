@@ -165,6 +165,13 @@ impl Calendar {
             && now.unix >= EARLIEST
     }
 
+    /// How far the wrong dates up to `latest` are ahead. They can be much older than a restart, and then only the
+    /// stored lead shows their age (V8.3).
+    pub(crate) fn error_of(&self, latest: u64, now: Now) -> u64 {
+        let stored = self.trusted.filter(|_| is_ahead(self.restored, now));
+        (latest - now.unix).max(stored.map_or(0, |trusted| trusted.lead))
+    }
+
     /// No date is ahead of the clock any longer.
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));

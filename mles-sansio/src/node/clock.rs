@@ -32,18 +32,17 @@ impl Node {
         let floor = calendar.raise_floor(cx.channels.latest_date);
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
-        let is_wrong = calendar.is_wrong(latest, cx.now);
-        if is_wrong {
-            calendar.note_correction(cx.now);
+        if !calendar.is_wrong(latest, cx.now) {
+            return cx.store_time(false);
         }
+        let ahead = calendar.error_of(latest, cx.now);
+        calendar.note_correction(cx.now);
         cx.store_time(false);
-        if is_wrong {
-            self.correct_all_dates(latest, floor); // V8.3
-        }
+        self.correct_all_dates(ahead, floor); // V8.3
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, latest: u64, floor: u64) {
+    fn correct_all_dates(&mut self, ahead: u64, floor: u64) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
@@ -69,7 +68,7 @@ impl Node {
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,
-            ahead: latest - cx.now.unix,
+            ahead,
             floor: latest_right.min(floor + 1),
         };
         for group in groups {

@@ -1,5 +1,6 @@
 //! Wrong clocks (spec: V8).
 
+use mles_sansio::Output;
 use mles_sansio::history::{Input, TrustedTime};
 use serde_json::json;
 
@@ -93,4 +94,24 @@ fn a_correction_that_a_peer_causes_confirms_the_clock() {
     server.joined_link(B);
     server.post("m1");
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
+}
+
+/// V8.3
+#[test]
+fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
+    let mut server = Server::new(9);
+    server.world.advance(HOUR / 2);
+    let mut trusted = TrustedTime::at(START);
+    trusted.lead = DAY;
+    let misdated = START + DAY + 7;
+    server.step(Input::RestoreTime {
+        trusted: Some(trusted),
+        newest: misdated,
+    });
+    server.post("m1");
+    let corrected = server.outputs.iter().find_map(|output| match output {
+        Output::CorrectDates(correction) => Some(correction.apply(misdated)),
+        _ => None,
+    });
+    assert_eq!(corrected, Some(START + 7));
 }

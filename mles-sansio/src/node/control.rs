@@ -92,6 +92,12 @@ impl Node {
         self.sessions.list(&self.cx, now.mono, last)
     }
 
+    /// Whether [`Input::Kick`] with this filter would close a session. A feed is on each channel that it reads.
+    #[must_use]
+    pub fn is_selected(&self, filter: &Filter, session: &SessionInfo) -> bool {
+        self.sessions.is_selected(filter, session)
+    }
+
     /// The channels in memory, in the order of their ids. Each item costs a pass over its window.
     pub fn channels_after(&self, last: Option<GroupId>) -> impl Iterator<Item = ChannelInfo> {
         let channels = self.cx.channels.iter_from(last.unwrap_or(GroupId(0)));

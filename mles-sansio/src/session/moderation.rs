@@ -60,19 +60,21 @@ impl Sessions {
         })
     }
 
+    pub(crate) fn is_selected(&self, filter: &Filter, it: &SessionInfo) -> bool {
+        let who = it.who.as_deref();
+        match self.feed(it.conn) {
+            Some(feed) => filter.matches_feed(who, &it.uid, &feed.scope, it.source),
+            None => filter.matches(who, &it.uid, &it.channel, it.source),
+        }
+    }
+
     /// Closes the matching sessions. Returns their number, and the effects for the caller to apply.
     pub(crate) fn kick(&mut self, cx: &mut Context, filter: &Filter) -> (u64, Vec<Effect>) {
         // Newcomers come first: they would join when their incumbents are closed.
         let mut kicked: Vec<_> = self.matching_newcomers(filter).collect();
         let newcomers = kicked.len();
         let sessions = self.list(cx, cx.now.mono, None);
-        let matching = sessions.filter(|it| {
-            let (who, feed) = (it.who.as_deref(), self.feed(it.conn));
-            match feed {
-                Some(feed) => filter.matches_feed(who, &it.uid, &feed.scope, it.source),
-                None => filter.matches(who, &it.uid, &it.channel, it.source),
-            }
-        });
+        let matching = sessions.filter(|it| self.is_selected(filter, it));
         kicked.extend(matching.map(|it| (it.conn, it.who)));
         let count = (kicked.len() - newcomers) as u64;
         let close = |(conn, who)| self.deny(cx, conn, Denial::Blocked, who); // A9.2

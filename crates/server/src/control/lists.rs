@@ -36,18 +36,16 @@ impl Operator {
     ) -> Result<(), String> {
         let mut last = None;
         loop {
-            let (unix, part) = self.node.inspect(move |node, now| {
-                let sessions = node.sessions_after(now, last).take(PART);
-                (now.unix, Vec::from_iter(sessions))
+            let filter = filter.clone();
+            let (unix, part, next) = self.node.inspect(move |node, now| {
+                let mut part = Vec::from_iter(node.sessions_after(now, last).take(PART));
+                let next = part.get(PART - 1).map(|it| it.conn);
+                part.retain(|it| node.is_selected(&filter, it));
+                (now.unix, part, next)
             })?;
-            last = part.last().map(|it| it.conn);
-            let is_last = part.len() < PART;
-            for it in part {
-                if filter.matches(it.who.as_deref(), &it.uid, &it.channel, it.source) {
-                    emit(session_row(&it, unix))?;
-                }
-            }
-            if is_last {
+            part.iter().try_for_each(|it| emit(session_row(it, unix)))?;
+            last = next;
+            if last.is_none() {
                 break;
             }
         }

@@ -5,12 +5,15 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 
-use black_box::{Binary, header, wait_until};
+use black_box::{Binary, Tool, header, wait_until};
 use serde_json::{Value, json};
 
 use super::{ANNA, GUEST, Operated};
 
-black_box::suite!(a_flood_is_found_stopped_and_deleted,);
+black_box::suite!(
+    a_flood_is_found_stopped_and_deleted,
+    who_lists_the_feed_that_kick_closes,
+);
 
 black_box::shared!(
     a_kicked_client_returns_when_the_block_ends,
@@ -239,6 +242,23 @@ fn every_reader_accepts_the_same_times(binary: &Binary) {
             "{time}"
         );
     }
+}
+
+fn who_lists_the_feed_that_kick_closes(binary: &Binary) {
+    let it = Operated::start(binary, "", "");
+    let args = ["sub", &it.server.url(), "--insecure", "--feed", "house.*"];
+    let _reader = Tool::start(binary, &args, &[("MLES_KEY", ANNA)]);
+    wait_until(
+        "the feed",
+        || it.column("who", "channel"),
+        |it| it == &["house.*"],
+    );
+    assert_eq!(it.column("who --channel house.hall", "who"), ["anna"]);
+    assert!(it.column("who --channel club", "who").is_empty());
+    assert_eq!(
+        it.output("kick --channel house.hall"),
+        ["Closed 1 session."]
+    );
 }
 
 fn commands_explain_what_they_select(binary: &Binary) {

@@ -87,6 +87,7 @@ impl Node {
         let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
             calendar.has_corrected || is_ahead(self.cx.channels.latest_date, now)
         });
+        let corrects_dates = self.cx.calendar.is_some();
         let restored = self.cx.channels.update(group, |channel| {
             // Another server with the same store may have corrected the date differently. The search is
             // too slow for each of the evicted messages that an ordinary refill restores.
@@ -108,8 +109,8 @@ impl Node {
                 let rising = channel
                     .versions
                     .record(entry.origin, entry.seq, entry.ts, most);
-                // This node may have given the origin's earlier messages later dates than the other server has.
-                if has_had_wrong_dates && !is_known {
+                // Either server may have corrected dates, so the origin's earlier messages can have later dates here.
+                if corrects_dates && !is_known {
                     entry.entry.ts = rising;
                 }
             }

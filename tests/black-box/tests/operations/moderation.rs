@@ -246,12 +246,13 @@ fn every_reader_accepts_the_same_times(binary: &Binary) {
 
 fn who_lists_the_feed_that_kick_closes(binary: &Binary) {
     let it = Operated::start(binary, "", "");
-    let args = ["sub", &it.server.url(), "--insecure", "--feed", "house.*"];
+    let list = "house.hall,house.pump";
+    let args = ["sub", &it.server.url(), "--insecure", "--feed", list];
     let _reader = Tool::start(binary, &args, &[("MLES_KEY", ANNA)]);
     wait_until(
         "the feed",
         || it.column("who", "channel"),
-        |it| it == &["house.*"],
+        |it| it == &[list],
     );
     assert_eq!(it.column("who --channel house.hall", "who"), ["anna"]);
     assert!(it.column("who --channel club", "who").is_empty());

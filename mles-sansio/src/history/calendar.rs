@@ -53,6 +53,8 @@ pub(crate) struct Calendar {
     pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
+    /// The lead of the clock that an earlier run has stored.
+    restored_lead: u64,
     last_given: u64,
     /// Whether this run has corrected dates.
     pub(crate) has_corrected: bool,
@@ -67,6 +69,9 @@ impl Calendar {
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
+        // A lead includes earlier downtime. That is at most an hour if the clock now agrees with the stored date.
+        let recent = stored.filter(|stored| now.unix <= stored.date.saturating_add(AHEAD_MAX));
+        self.restored_lead = recent.map_or(self.restored_lead, |stored| stored.lead);
         let known_floor = self.floor;
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
@@ -168,8 +173,10 @@ impl Calendar {
     /// How far the wrong dates up to `latest` are ahead. They can be much older than a restart, and then only the
     /// stored lead shows their age (V8.3).
     pub(crate) fn error_of(&self, latest: u64, now: Now) -> u64 {
-        let stored = self.trusted.filter(|_| is_ahead(self.restored, now));
-        (latest - now.unix).max(stored.map_or(0, |trusted| trusted.lead))
+        match is_ahead(self.restored, now) {
+            true => self.restored_lead.max(latest - now.unix),
+            false => latest - now.unix,
+        }
     }
 
     /// No date is ahead of the clock any longer.

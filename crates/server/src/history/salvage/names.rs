@@ -29,14 +29,15 @@ pub(super) fn recover_window(
         // `dates` keeps the payloads out of the temporary index, which is in memory.
         target.execute_batch(
             "WITH dates AS MATERIALIZED (SELECT id, ts FROM entry), \
-             pair AS MATERIALIZED (SELECT DISTINCT entry.channel AS id, kept.name \
-             FROM kept CROSS JOIN guard ON guard.name = 'deferred ' || kept.id \
-             CROSS JOIN archived ON archived.channel = kept.id CROSS JOIN dates ON dates.ts = archived.ts \
+             pair AS MATERIALIZED (SELECT DISTINCT entry.channel AS id, kept.name, kept.id AS kept_id \
+             FROM kept CROSS JOIN archived ON archived.channel = kept.id CROSS JOIN dates ON dates.ts = archived.ts \
              CROSS JOIN entry ON entry.id = dates.id \
              WHERE format('%012X', server) = hex(substr(entry.origin, 1, 6)) AND archived.seq = entry.seq \
-             AND archived.uid = entry.uid AND archived.sent IS entry.sent AND archived.payload = entry.payload) \
+             AND archived.uid = entry.uid AND archived.sent IS entry.sent \
+             AND (archived.payload = entry.payload OR size = octet_length(entry.payload))) \
              INSERT OR IGNORE INTO channel SELECT id, name FROM pair \
-             WHERE id IN (SELECT id FROM pair GROUP BY id HAVING count(*) = 1) \
+             WHERE 'deferred ' || kept_id IN (SELECT name FROM guard) \
+             AND id IN (SELECT id FROM pair GROUP BY id HAVING count(*) = 1) \
              AND name IN (SELECT name FROM pair GROUP BY name HAVING count(*) = 1)",
         )?;
     }

@@ -161,6 +161,19 @@ fn the_archive_names_a_channel_of_the_window_unless_two_channels_match() {
 }
 
 #[test]
+fn a_message_with_a_payload_file_names_a_deferred_channel() {
+    let file = Fixture::new();
+    file.execute("INSERT INTO guard SELECT 'deferred ' || id, 1 FROM kept");
+    file.execute(
+        "UPDATE entry SET seq = 500, ts = 1500, uid = 'user500.', payload = format('%-20000s', '<500>')",
+    );
+    file.destroy_roots(&["channel", "sqlite_autoindex_channel_1"]);
+    file.salvage();
+    let named = "SELECT count(*) FROM message WHERE channel = 'room'";
+    assert_eq!(file.number(named), 1);
+}
+
+#[test]
 fn an_altered_deletion_removes_no_further_messages() {
     let file = Fixture::new();
     let deletions =

@@ -165,7 +165,8 @@ fn a_message_with_a_payload_file_names_a_deferred_channel() {
     let file = Fixture::new();
     file.execute("INSERT INTO guard SELECT 'deferred ' || id, 1 FROM kept");
     file.execute(
-        "UPDATE entry SET seq = 500, ts = 1500, uid = 'user500.', payload = format('%-20000s', '<500>')",
+        "UPDATE entry SET seq = 500, ts = 1500, uid = 'user500.', checksum = NULL, \
+         payload = format('%-20000s', '<500>')",
     );
     file.destroy_roots(&["channel", "sqlite_autoindex_channel_1"]);
     file.salvage();

@@ -10,8 +10,8 @@ use crate::plan::{Action, CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
 pub(crate) struct Archive {
     pub(crate) server: usize,
     pub(crate) rows: BTreeMap<Id, Row>,
-    /// The ends of the holes: of missed messages, of expired messages, and of expired payloads.
-    pub(crate) holes: [Vec<Id>; 3],
+    /// The ends of the holes, with their dates: of missed messages, of expired messages, and of expired payloads.
+    pub(crate) holes: [BTreeMap<Id, u64>; 3],
 }
 
 pub(crate) struct Row {
@@ -55,10 +55,12 @@ impl Ledger<'_> {
             (self.setup.limits.archive_bytes.is_some()
                 || (keeps[0] == "latest" || may_expire_early) && kind == 1)
                 && own.holes[kind]
-                    .iter()
+                    .keys()
                     .any(|end| end.origin == id.origin && *end >= id)
         };
-        let is_flawless = peer.holes.iter().all(Vec::is_empty);
+        let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
+        // Exception 4: a correction can move a hole out of the retention, and the server then stops asking for it.
+        let ends_hole = |id| own.holes[0].get(&id).is_some_and(|date| *date >= floor[0]);
         for (&id, row) in peer
             .rows
             .iter()
@@ -74,9 +76,7 @@ impl Ledger<'_> {
                 Some(copy) if row.has_payload && !copy.has_payload && !is_evicted(2, id) => {
                     "lacks the payload of"
                 }
-                Some(_) if is_flawless && own.holes[0].contains(&id) && newest.is_none() => {
-                    "has a hole up to"
-                }
+                Some(_) if is_flawless && ends_hole(id) && newest.is_none() => "has a hole up to",
                 Some(_) | None => continue,
             };
             let evidence = format!(

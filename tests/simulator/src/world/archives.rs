@@ -82,7 +82,7 @@ impl World<'_> {
                 let number = |column| row.get(column).map(i64::unsigned_abs);
                 let id = Id::new(number(0)?, number(1)?);
                 match row.get::<_, Option<u8>>(4)? {
-                    Some(kind) => archive.holes[usize::from(kind)].push(id),
+                    Some(kind) => _ = archive.holes[usize::from(kind)].insert(id, number(2)?),
                     None => {
                         _ = archive.rows.insert(
                             id,

@@ -169,7 +169,7 @@ impl Ledger<'_> {
                     _ => false,
                 }
                 && reader.gaps.iter().all(|gap| gap.place == 0);
-        // Exception 3: the id of a late message does not show that the reader has a newer one, which is evicted now.
+        // Exception 3: the id or cursor of a late message does not show that the reader has a newer, evicted one.
         let follows_late_message = reader.gaps.first().is_some_and(|gap| {
             let mut dates = reader.deliveries[..gap.place]
                 .iter()
@@ -177,7 +177,7 @@ impl Ledger<'_> {
             dates.next_back() < dates.max()
         });
         let may_forget =
-            may_forget || may_evict && setup.kind == Kind::Poller && follows_late_message;
+            may_forget || may_evict && setup.kind.resumes_by_date() && follows_late_message;
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",

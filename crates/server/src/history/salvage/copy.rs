@@ -19,6 +19,8 @@ pub(super) struct Source<'a> {
     roots: BTreeMap<String, u32>,
     definitions: Vec<String>,
     pub(super) has_whole_schema: bool,
+    /// Whether some messages have got new row ids, so that an id no longer identifies a row.
+    pub(super) has_new_ids: bool,
 }
 
 /// For each table that may lack rows, the range of their ids.
@@ -65,6 +67,7 @@ impl<'a> Source<'a> {
             roots,
             definitions,
             has_whole_schema,
+            has_new_ids: false,
         })
     }
 
@@ -173,6 +176,7 @@ impl<'a> Source<'a> {
     /// Returns the range of the ids that may be missing.
     fn copy_table(&mut self, table: &mut Table<'_>) -> Result<Option<Range<i64>>, Trouble> {
         let (mut missing, mut next) = (None::<Range<i64>>, ALL_ROWS.start);
+        let mut has_new_ids = false;
         self.walk(&table.shape.table.clone(), &mut |record| {
             match record {
                 Some(record) if table.insert(&record)? => {
@@ -187,11 +191,13 @@ impl<'a> Source<'a> {
                     }
                     next = next.max(rowid.saturating_add(1));
                 }
+                Some(record) if table.append(&record)? => has_new_ids = true,
                 Some(_) | None => missing.get_or_insert(next..next).end = ALL_ROWS.end,
             }
             Ok(())
         })?;
-        Ok(missing)
+        self.has_new_ids |= has_new_ids;
+        Ok(if has_new_ids { Some(ALL_ROWS) } else { missing })
     }
 }
 
@@ -213,6 +219,20 @@ impl<'a> Table<'a> {
 
     /// Returns whether the record is a valid, new row of this table.
     fn insert(&mut self, record: &Record<'_>) -> Result<bool, Trouble> {
+        self.insert_as(record, Integer)
+    }
+
+    /// Adds a message with a new row id. If a table's last row is damaged, SQLite gives later rows ids that are in use.
+    fn append(&mut self, record: &Record<'_>) -> Result<bool, Trouble> {
+        let has_messages = matches!(&*self.shape.table, "archived" | "entry");
+        Ok(has_messages && self.insert_as(record, |_| Null)?)
+    }
+
+    fn insert_as<'v>(
+        &mut self,
+        record: &Record<'v>,
+        id_for: fn(i64) -> ValueRef<'v>,
+    ) -> Result<bool, Trouble> {
         let mut values: Vec<ValueRef<'_>> = record.values.clone();
         // A row lacks the columns that were added after it.
         values.resize(self.shape.columns.len(), Null);
@@ -220,7 +240,7 @@ impl<'a> Table<'a> {
         for (column, value) in self.shape.columns.iter().zip(&mut values) {
             is_trusted |= column.name == "checksum" && *value != Null;
             match (column.is_rowid, *value, record.rowid) {
-                (true, Null, Some(rowid)) => *value = Integer(rowid),
+                (true, Null, Some(rowid)) => *value = id_for(rowid),
                 (true, ..) => return Ok(false),
                 (false, ..) => {}
             }

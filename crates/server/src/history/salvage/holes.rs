@@ -85,7 +85,7 @@ fn list_unreadable(
          AND NOT EXISTS (SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3) \
          AND NOT EXISTS (SELECT 1 FROM archived WHERE id = ?5)",
     )?;
-    let mut is_intact = true;
+    let (mut is_intact, has_same_ids) = (true, !source.has_new_ids);
     source.walk(index, &mut |record| {
         let values = record
             .filter(|record| !record.is_doubtful)
@@ -105,7 +105,7 @@ fn list_unreadable(
                 Integer(rowid @ 1..),
             ] => {
                 if rows.is_none_or(|rows| rows.contains(&rowid)) {
-                    insert.execute((channel, server, seq, ts, rowid))?;
+                    insert.execute((channel, server, seq, ts, has_same_ids.then_some(rowid)))?;
                 }
             }
             _ => is_intact = false,

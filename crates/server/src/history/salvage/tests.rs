@@ -175,6 +175,21 @@ fn a_message_with_a_payload_file_names_a_deferred_channel() {
 }
 
 #[test]
+fn a_repeated_row_id_costs_no_message_and_hides_no_loss() {
+    let file = Fixture::new();
+    file.alter("<997>");
+    let bytes = fs::read(&file.path).unwrap();
+    for name in memchr::memmem::find_iter(&bytes, "user998.") {
+        // The row id precedes the record, and 998 is 7 * 128 + 0x66.
+        let id = memchr::memmem::rfind(&bytes[..name], &[0x87, 0x66]).unwrap();
+        file.overwrite(id, &[0x87, 0x64]);
+    }
+    assert_eq!(file.salvage(), (1, false));
+    assert_eq!(file.number(COUNT), 999);
+    assert_eq!(file.number("SELECT seq FROM hole"), 997);
+}
+
+#[test]
 fn an_altered_deletion_removes_no_further_messages() {
     let file = Fixture::new();
     let deletions =

@@ -11,7 +11,7 @@ pub struct DateCorrection {
     pub channel: Name,
     /// Later dates are wrong.
     pub latest_right: u64,
-    /// How far the latest message was ahead of the right time. All wrong dates become earlier by this.
+    /// How far the latest message was ahead of the clock. All wrong dates become earlier by this.
     pub ahead: u64,
     /// No corrected date is earlier.
     pub floor: u64,

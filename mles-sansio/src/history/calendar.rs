@@ -45,7 +45,7 @@ pub(crate) struct Calendar {
     /// Whether the trusted time comes from the clock alone.
     is_assumed: bool,
     observed_at: Instant,
-    /// The latest date that the clock has shown, or that the archive contains.
+    /// The latest date that the archive contains, or that the clock has shown or would show with an earlier run's error.
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
@@ -53,8 +53,6 @@ pub(crate) struct Calendar {
     pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
-    /// The lead of the clock that an earlier run has stored.
-    restored_lead: u64,
     last_given: u64,
     /// Whether this run has corrected dates.
     pub(crate) has_corrected: bool,
@@ -69,9 +67,13 @@ impl Calendar {
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
-        // A lead includes earlier downtime. That is at most an hour if the clock now agrees with the stored date.
-        let recent = stored.filter(|stored| now.unix <= stored.date.saturating_add(AHEAD_MAX));
-        self.restored_lead = recent.map_or(self.restored_lead, |stored| stored.lead);
+        // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
+        // downtime, but that is short if the clock agrees with the stored date.
+        if let Some(stored) = stored.filter(|_| self.trusted.is_none() && is_ahead(newest, now))
+            && now.unix.abs_diff(stored.date) <= AHEAD_MAX
+        {
+            self.latest = self.latest.max(now.unix.saturating_add(stored.lead));
+        }
         let known_floor = self.floor;
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
@@ -168,15 +170,6 @@ impl Calendar {
             && self.trusted.is_some_and(is_sure)
             && self.overrides(now).is_none()
             && now.unix >= EARLIEST
-    }
-
-    /// How far the wrong dates up to `latest` are ahead. They can be much older than a restart, and then only the
-    /// stored lead shows their age (V8.3).
-    pub(crate) fn error_of(&self, latest: u64, now: Now) -> u64 {
-        match is_ahead(self.restored, now) {
-            true => self.restored_lead.max(latest - now.unix),
-            false => latest - now.unix,
-        }
     }
 
     /// No date is ahead of the clock any longer.

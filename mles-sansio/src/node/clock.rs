@@ -22,6 +22,14 @@ impl Node {
             .then(|| Duration::from_micros(latest - now.unix))
     }
 
+    /// The latest date that this run or an earlier one can have given, in microseconds since 1970. If it comes from a
+    /// wrong clock, the next correction turns it into the current time.
+    #[must_use]
+    pub fn latest_date(&self) -> u64 {
+        let latest = self.cx.calendar.as_ref().map(|calendar| calendar.latest);
+        latest.unwrap_or(0).max(self.cx.channels.latest_date)
+    }
+
     /// Call it before an input that can depend on dates.
     #[inline]
     pub(super) fn check_dates(&mut self) {
@@ -32,17 +40,18 @@ impl Node {
         let floor = calendar.raise_floor(cx.channels.latest_date);
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
-        if !calendar.is_wrong(latest, cx.now) {
-            return cx.store_time(false);
+        let is_wrong = calendar.is_wrong(latest, cx.now);
+        if is_wrong {
+            calendar.note_correction(cx.now);
         }
-        let ahead = calendar.error_of(latest, cx.now);
-        calendar.note_correction(cx.now);
         cx.store_time(false);
-        self.correct_all_dates(ahead, floor); // V8.3
+        if is_wrong {
+            self.correct_all_dates(latest, floor); // V8.3
+        }
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, ahead: u64, floor: u64) {
+    fn correct_all_dates(&mut self, latest: u64, floor: u64) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
@@ -68,7 +77,7 @@ impl Node {
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,
-            ahead,
+            ahead: latest - cx.now.unix,
             floor: latest_right.min(floor + 1),
         };
         for group in groups {

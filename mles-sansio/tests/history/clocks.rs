@@ -108,10 +108,14 @@ fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
         trusted: Some(trusted),
         newest: misdated,
     });
+    assert_eq!(server.world.node.latest_date(), server.world.now.unix + DAY);
+    let started = server.world.now.unix;
     server.post("m1");
+    let delay = server.world.now.unix - started;
     let corrected = server.outputs.iter().find_map(|output| match output {
         Output::CorrectDates(correction) => Some(correction.apply(misdated)),
         _ => None,
     });
-    assert_eq!(corrected, Some(START + 7));
+    let plausible = START + 7..=START + 7 + delay;
+    assert!(plausible.contains(&corrected.unwrap()), "{corrected:?}");
 }

@@ -164,7 +164,8 @@ impl Archive {
                     .losses
                     .iter()
                     .take_while(|((channel, _), _)| channel.is_empty());
-                tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
+                let latest = of_all.map(|(_, (_, ts))| *ts).max();
+                tables.add_unknown_hole(latest, &changes.corrections)?;
             }
             tables.insert_all(&messages)?;
             let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);

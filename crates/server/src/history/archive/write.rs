@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mles_sansio::history::{HoleKind, Loss, Retention, Retentions};
-use mles_sansio::{EntryId, Name, NodeId};
+use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
 use super::Omissions;
@@ -11,6 +11,7 @@ use super::files::{FileId, Files};
 use super::senders::Runs;
 use crate::history::database::Trouble;
 use crate::history::database::dates::latest_archived;
+use crate::history::queue::correct;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
 pub(crate) const ROW_COST: i64 = 100;
@@ -188,10 +189,18 @@ impl<'a> Tables<'a> {
     }
 
     /// Records that any channel may lack messages from before now, or up to `latest` if that is later.
-    pub(super) fn add_unknown_hole(&self, latest: Option<u64>) -> Result<(), Trouble> {
+    /// `corrections` are those that the archive is about to get.
+    pub(super) fn add_unknown_hole(
+        &self,
+        latest: Option<u64>,
+        corrections: &[DateCorrection],
+    ) -> Result<(), Trouble> {
         // The lost messages follow the stored ones, whose dates may not be corrected yet. A damaged archive gets the hole
         // all the same.
-        let stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
+        let mut stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
+        for correction in corrections {
+            correct(correction, "", &mut stored);
+        }
         let (server, number) = (0, self.now.max(stored).max(latest.unwrap_or(0)));
         self.insert_hole(
             ALL_CHANNELS,

@@ -40,9 +40,9 @@ pub(super) struct Marks {
 impl Marks {
     pub(super) fn new(path: &Path, node: &Node) -> Self {
         let dates = node
-            .records_after(None)
-            .map(|(_, _, record)| record.ts)
-            .chain(node.losses().map(|loss| loss.ts));
+            .losses()
+            .map(|loss| loss.ts)
+            .chain([node.latest_date()]);
         let (newest, node) = (dates.max().unwrap_or(0), node.uid());
         Self {
             node,

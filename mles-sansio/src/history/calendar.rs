@@ -70,7 +70,7 @@ impl Calendar {
         // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
         // downtime, but that is short if the clock agrees with the stored date.
         if let Some(stored) = stored.filter(|_| self.trusted.is_none() && is_ahead(newest, now))
-            && now.unix.abs_diff(stored.date) <= AHEAD_MAX
+            && (1..=AHEAD_MAX).contains(&now.unix.saturating_sub(stored.date))
         {
             self.latest = self.latest.max(now.unix.saturating_add(stored.lead));
         }

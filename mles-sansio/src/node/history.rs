@@ -87,7 +87,7 @@ impl Node {
         let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
             calendar.has_corrected || is_ahead(self.cx.channels.latest_date, now)
         });
-        let corrects_dates = self.cx.calendar.is_some();
+        let (corrects_dates, mut is_raised) = (self.cx.calendar.is_some(), false);
         let restored = self.cx.channels.update(group, |channel| {
             // Another server with the same store may have corrected the date differently. The search is
             // too slow for each of the evicted messages that an ordinary refill restores.
@@ -111,6 +111,7 @@ impl Node {
                     .record(entry.origin, entry.seq, entry.ts, most);
                 // Either server may have corrected dates, so the origin's earlier messages can have later dates here.
                 if corrects_dates && !is_known {
+                    is_raised = rising > entry.ts;
                     entry.entry.ts = rising;
                 }
             }
@@ -124,6 +125,9 @@ impl Node {
                 channel.store(entry, Arrival { who: None, noticed }, config),
             ))
         });
+        if let Some(calendar) = &mut self.cx.calendar {
+            calendar.has_corrected |= is_raised;
+        }
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);
             links.send(cx, group, &entry, None, &dropped); // S1.3

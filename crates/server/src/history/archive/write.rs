@@ -11,7 +11,6 @@ use super::files::{FileId, Files};
 use super::senders::Runs;
 use crate::history::database::Trouble;
 use crate::history::database::dates::latest_archived;
-use crate::history::queue::correct;
 
 /// What a row and its index entries count towards `--keep-bytes`, besides payload and uid. In bytes.
 pub(crate) const ROW_COST: i64 = 100;
@@ -199,7 +198,10 @@ impl<'a> Tables<'a> {
         // all the same.
         let mut stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
         for correction in corrections {
-            correct(correction, "", &mut stored);
+            // No corrected date is later than both the floor and the clock.
+            if correction.channel.is_empty() && stored > correction.latest_right {
+                stored = correction.floor;
+            }
         }
         let (server, number) = (0, self.now.max(stored).max(latest.unwrap_or(0)));
         self.insert_hole(

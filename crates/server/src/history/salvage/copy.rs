@@ -19,7 +19,7 @@ pub(super) struct Source<'a> {
     roots: BTreeMap<String, u32>,
     definitions: Vec<String>,
     pub(super) has_whole_schema: bool,
-    /// Whether some messages have got new row ids, so that an id no longer identifies a row.
+    /// Whether archived messages have got new row ids, so that an id no longer identifies a row.
     pub(super) has_new_ids: bool,
 }
 
@@ -196,7 +196,7 @@ impl<'a> Source<'a> {
             }
             Ok(())
         })?;
-        self.has_new_ids |= has_new_ids;
+        self.has_new_ids |= has_new_ids && table.shape.table == "archived";
         Ok(if has_new_ids { Some(ALL_ROWS) } else { missing })
     }
 }

@@ -60,7 +60,8 @@ impl Ledger<'_> {
         };
         let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
         // Exception 4: a correction can move a hole out of the retention, and the server then stops asking for it.
-        let ends_hole = |id| own.holes[0].get(&id).is_some_and(|date| *date >= floor[0]);
+        let is_asked = |date: &u64| *date >= floor[0] || !self.has_wrong_clock();
+        let ends_hole = |id| own.holes[0].get(&id).is_some_and(is_asked);
         for (&id, row) in peer
             .rows
             .iter()

@@ -174,7 +174,8 @@ impl Ledger<'_> {
             let mut dates = reader.deliveries[..gap.place]
                 .iter()
                 .map(|delivery| delivery.date);
-            dates.next_back() < dates.max()
+            let last = reader.deliveries[..gap.place].last();
+            dates.next_back() < dates.max() && last.is_some_and(|it| it.at < reader.connection.1)
         });
         let may_forget =
             may_forget || may_evict && setup.kind.resumes_by_date() && follows_late_message;

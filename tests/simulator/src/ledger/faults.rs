@@ -158,7 +158,9 @@ impl Ledger<'_> {
                     && !receipt.is_forgotten
                     && receipt.at + 2 * SECOND < now
             });
-        self.may_trust_wrong_clock |= may_lose_time || !has_message;
+        // A successor that crashes before it gets the file has stored nothing.
+        let may_lack_file = self.overlaps(server) > 0 && self.has_step(|it| it == Action::Crash);
+        self.may_trust_wrong_clock |= may_lose_time || may_lack_file || !has_message;
     }
 
     /// Exception 4: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.

@@ -58,6 +58,13 @@ impl Ledger<'_> {
                     .keys()
                     .any(|end| end.origin == id.origin && *end >= id)
         };
+        // A message that is deleted later has still replaced the earlier ones in an archive of latest messages.
+        let of_channel = self.messages.iter().filter(|it| it.channel == channel);
+        let copies = of_channel.flat_map(|message| &message.copies);
+        let deleted = copies.filter(|copy| copy.deleted.is_some());
+        let successors = deleted
+            .map(|copy| (copy.date, copy.id))
+            .chain(peer.rows.iter().map(|(id, row)| (row.date, *id)));
         let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
         // Exception 4: a correction can move a hole out of the retention, and the server then stops asking for it.
         let is_asked = |date: &u64| *date >= floor[0] || !self.has_wrong_clock();
@@ -67,11 +74,8 @@ impl Ledger<'_> {
             .iter()
             .filter(|(_, row)| floor.iter().all(|floor| row.date >= *floor))
         {
-            let is_replaced = keeps[0] == "latest"
-                && peer
-                    .rows
-                    .iter()
-                    .any(|(other, later)| (later.date, *other) > (row.date, id));
+            let is_replaced =
+                keeps[0] == "latest" && successors.clone().any(|later| later > (row.date, id));
             let what = match own.rows.get(&id) {
                 None if !is_evicted(1, id) && Some(row.date) > newest && !is_replaced => "lacks",
                 Some(copy) if row.has_payload && !copy.has_payload && !is_evicted(2, id) => {

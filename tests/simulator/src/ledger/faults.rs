@@ -175,7 +175,9 @@ impl Ledger<'_> {
     pub(crate) fn note_crash(&mut self, server: usize, now: Time) {
         let copies = self.messages.iter().flat_map(|message| &message.copies);
         let mut receipts = copies.flat_map(|copy| &copy.receipts);
-        let is_recent = |receipt: &Receipt| receipt.server == server && now < receipt.at + HOUR;
+        let is_recent = |receipt: &Receipt| {
+            receipt.server == server && !receipt.is_forgotten && now < receipt.at + HOUR
+        };
         if HOUR < now && !receipts.any(is_recent) {
             self.long_downtimes.push(server);
         }

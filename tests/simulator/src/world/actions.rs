@@ -160,7 +160,6 @@ impl World<'_> {
         for process in self.processes_of(server) {
             self.kill_process(process, if is_power_cut { step.lasts } else { 0 });
         }
-        self.ledger.note_crash(server, self.now());
         // These are the times that the manual promises.
         let (span, amnesia) = if is_power_cut {
             (10 * SECOND, Amnesia::Disk)
@@ -172,6 +171,7 @@ impl World<'_> {
             self.ledger.unsaved_since(server, self.now(), span, amnesia),
             amnesia,
         );
+        self.ledger.note_crash(server, self.now());
         let has_lost = is_power_cut && self.servers[server].machine.cut_power(step.choice % 3);
         self.count(Rare::PowerCutLosesCommits, has_lost);
         self.schedule(self.now() + step.lasts, Event::Start(server));

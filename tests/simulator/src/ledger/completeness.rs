@@ -179,6 +179,22 @@ impl Ledger<'_> {
         });
         let may_forget =
             may_forget || may_evict && setup.kind.resumes_by_date() && follows_late_message;
+        // Exception 7: only an announcement, which is evicted now, has shown that an ended run has had the channel.
+        let follows_unknown_run = |gap: &Gap| {
+            let of_channel = self
+                .messages
+                .iter()
+                .filter(|it| it.channel == setup.channel);
+            let mut copies = of_channel.flat_map(|message| &message.copies);
+            gap.last_join
+                .is_some_and(|origin| copies.all(|copy| copy.id.origin != origin))
+                && self
+                    .steps
+                    .iter()
+                    .any(|step| step.at < gap.at && step.action == Action::Restart)
+        };
+        let may_forget =
+            may_forget || may_evict && reader.gaps.first().is_some_and(follows_unknown_run);
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",

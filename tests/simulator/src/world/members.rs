@@ -187,6 +187,10 @@ impl World<'_> {
                 self.ledger
                     .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
             }
+            ClientOutput::Deliver {
+                envelope: Some(envelope),
+                ..
+            } => self.ledger.deliver_join(member.reader, envelope.id.server),
             ClientOutput::Stored(range) => {
                 let messages = range.filter_map(|number| member.unreported[number as usize].take());
                 for message in Vec::from_iter(messages) {

@@ -165,8 +165,6 @@ struct Reader {
     /// Whether its position may contain a date from a wrong clock.
     has_wrong_date: bool,
     stubs: Vec<Id>,
-    /// The origin of its latest entry, if that is an announcement.
-    last_join: Option<u64>,
     first_caught_up: Option<Time>,
     is_caught_up: bool,
     deliveries: Vec<Delivery>,
@@ -187,8 +185,8 @@ struct Gap {
     at: Time,
     /// The number of deliveries before the notice.
     place: usize,
-    /// The reader's `last_join` at that time.
-    last_join: Option<u64>,
+    /// The first id of a member's `since`.
+    after: Option<Id>,
 }
 
 /// What a fault destroys.
@@ -356,7 +354,6 @@ impl<'a> Ledger<'a> {
             has_moved: false,
             has_wrong_date: false,
             stubs: Vec::new(),
-            last_join: None,
             first_caught_up: None,
             is_caught_up: false,
             deliveries: Vec::new(),
@@ -393,7 +390,6 @@ impl<'a> Ledger<'a> {
             number_in(payload).expect("only messages are delivered"),
         );
         reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
-        reader.last_join = None;
         let (server, connected_at) = reader.connection;
         reader.deliveries.push(Delivery {
             message,
@@ -406,20 +402,16 @@ impl<'a> Ledger<'a> {
     }
 
     /// A page shows a message whose payload has expired.
-    pub(crate) fn deliver_join(&mut self, reader: usize, origin: u64) {
-        self.readers[reader].last_join = Some(origin);
-    }
-
     pub(crate) fn deliver_stub(&mut self, reader: usize, id: Id) {
         self.readers[reader].stubs.push(id);
     }
 
-    pub(crate) fn report_gap(&mut self, reader: usize, at: Time) {
+    pub(crate) fn report_gap(&mut self, reader: usize, at: Time, after: Option<Id>) {
         let reader = &mut self.readers[reader];
         reader.gaps.push(Gap {
             at,
             place: reader.deliveries.len(),
-            last_join: reader.last_join,
+            after,
         });
     }
 }

@@ -179,22 +179,12 @@ impl Ledger<'_> {
         });
         let may_forget =
             may_forget || may_evict && setup.kind.resumes_by_date() && follows_late_message;
-        // Exception 7: only an announcement, which is evicted now, has shown that an ended run has had the channel.
-        let follows_unknown_run = |gap: &Gap| {
-            let of_channel = self
-                .messages
-                .iter()
-                .filter(|it| it.channel == setup.channel);
-            let mut copies = of_channel.flat_map(|message| &message.copies);
-            gap.last_join
-                .is_some_and(|origin| copies.all(|copy| copy.id.origin != origin))
-                && self
-                    .steps
-                    .iter()
-                    .any(|step| step.at < gap.at && step.action == Action::Restart)
-        };
-        let may_forget =
-            may_forget || may_evict && reader.gaps.first().is_some_and(follows_unknown_run);
+        let may_forget = may_forget
+            || may_evict
+                && reader
+                    .gaps
+                    .first()
+                    .is_some_and(|gap| self.follows_forgotten_run(reader, gap));
         if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
@@ -202,6 +192,26 @@ impl Ledger<'_> {
             );
         }
         Ok(())
+    }
+
+    /// Exception 7: a member resumes with an announcement of an earlier run that has left no message on the channel.
+    fn follows_forgotten_run(&self, reader: &Reader, gap: &Gap) -> bool {
+        let is_left = |it: &&Message| it.channel == reader.setup.channel && !it.may_be_deleted;
+        let mut left = self
+            .messages
+            .iter()
+            .filter(is_left)
+            .flat_map(|it| &it.copies);
+        let mut copies = self
+            .messages
+            .iter()
+            .filter(|it| it.channel == reader.setup.channel)
+            .flat_map(|it| &it.copies);
+        let mut earlier = self.steps.iter().filter(|step| step.at < gap.at);
+        earlier.any(|step| step.action == Action::Restart)
+            && gap.after.is_some_and(|id| {
+                copies.all(|copy| copy.id != id) && left.all(|copy| copy.id.origin != id.origin)
+            })
     }
 
     /// Whether a reader must get a message, or else a notice.

@@ -187,10 +187,6 @@ impl World<'_> {
                 self.ledger
                     .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
             }
-            ClientOutput::Deliver {
-                envelope: Some(envelope),
-                ..
-            } => self.ledger.deliver_join(member.reader, envelope.id.server),
             ClientOutput::Stored(range) => {
                 let messages = range.filter_map(|number| member.unreported[number as usize].take());
                 for message in Vec::from_iter(messages) {
@@ -215,7 +211,8 @@ impl World<'_> {
                     .advance(&advance);
             }
             ClientOutput::Notice(ClientNotice::Resumed { gap_possible: true }) => {
-                self.ledger.report_gap(member.reader, now)
+                let after = member.state_file.as_ref().and_then(first_id);
+                self.ledger.report_gap(member.reader, now, after)
             }
             ClientOutput::Notice(ClientNotice::CaughtUp { .. }) => {
                 self.ledger.catch_up(member.reader, now)
@@ -298,4 +295,10 @@ impl World<'_> {
         };
         self.step_client(index, input);
     }
+}
+
+/// The id of the entry that a member has received last.
+fn first_id(position: &Position) -> Option<Id> {
+    let fields: serde_json::Value = serde_json::from_str(&position.to_string()).ok()?;
+    Id::parse(fields["since"].as_str()?.split(' ').next()?)
 }

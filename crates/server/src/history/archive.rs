@@ -152,6 +152,9 @@ impl Archive {
             .refused
             .extend(tombstones::refuse(connection, &mut messages)?);
         self.with_tables(connection, |tables| {
+            // The queue has corrected the turn. Any wrong date in it comes from a later error of the clock.
+            let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);
+            changes.corrections.iter().try_for_each(correct)?;
             for hole in changes
                 .holes
                 .iter()
@@ -164,12 +167,9 @@ impl Archive {
                     .losses
                     .iter()
                     .take_while(|((channel, _), _)| channel.is_empty());
-                let latest = of_all.map(|(_, (_, ts))| *ts).max();
-                tables.add_unknown_hole(latest, &changes.corrections)?;
+                tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
             }
-            tables.insert_all(&messages)?;
-            let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);
-            changes.corrections.iter().try_for_each(correct)
+            tables.insert_all(&messages)
         })
     }
 

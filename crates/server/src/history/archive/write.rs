@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mles_sansio::history::{HoleKind, Loss, Retention, Retentions};
-use mles_sansio::{DateCorrection, EntryId, Name, NodeId};
+use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
 use super::Omissions;
@@ -188,21 +188,10 @@ impl<'a> Tables<'a> {
     }
 
     /// Records that any channel may lack messages from before now, or up to `latest` if that is later.
-    /// `corrections` are those that the archive is about to get.
-    pub(super) fn add_unknown_hole(
-        &self,
-        latest: Option<u64>,
-        corrections: &[DateCorrection],
-    ) -> Result<(), Trouble> {
+    pub(super) fn add_unknown_hole(&self, latest: Option<u64>) -> Result<(), Trouble> {
         // The lost messages follow the stored ones, whose dates may not be corrected yet. A damaged archive gets the hole
         // all the same.
-        let mut stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
-        for correction in corrections {
-            // No corrected date is later than both the floor and the clock.
-            if correction.channel.is_empty() && stored > correction.latest_right {
-                stored = correction.floor;
-            }
-        }
+        let stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
         let (server, number) = (0, self.now.max(stored).max(latest.unwrap_or(0)));
         self.insert_hole(
             ALL_CHANNELS,

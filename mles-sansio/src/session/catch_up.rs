@@ -236,7 +236,6 @@ impl Sessions {
             catch_up.has_gap = outlook.has_gap;
             catch_up.has_new_gap &= !outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);
-            catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
         } else if catch_up.has_gap
             && (fetched.found > catch_up.told_of || fetched.progress == Progress::Failed)
         {
@@ -246,6 +245,7 @@ impl Sessions {
             catch_up.report_gap(session, &mut frames); // V2.4
         }
         catch_up.told_of = catch_up.told_of.max(fetched.found);
+        catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
         for message in &fetched.messages {
             catch_up.add(cx, session, message, &mut frames);
         }

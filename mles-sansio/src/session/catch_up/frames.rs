@@ -12,7 +12,7 @@ use crate::wire::envelope;
 use crate::wire::replay::{self, GAP_NOTICE};
 
 impl CatchUp {
-    /// The window may still contain messages that a full archive has dropped. They precede the first batch.
+    /// The window may still contain messages that a full archive has dropped, even during the catch-up. They precede the batch.
     pub(super) fn add_older_window(&self, channel: &Channel, fetched: &mut Fetched) {
         if let Some(first) = fetched.messages.first().filter(|_| fetched.has_hole) {
             let window = channel.history.newest_messages().map(|(_, record)| record);

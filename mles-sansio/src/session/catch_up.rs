@@ -229,6 +229,7 @@ impl Sessions {
             catch_up.progress_at = cx.now.mono;
         }
         let mut frames = Vec::new();
+        let passes_loss = catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
@@ -237,7 +238,9 @@ impl Sessions {
             catch_up.has_new_gap &= !outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);
         } else if catch_up.has_gap
-            && (fetched.found > catch_up.told_of || fetched.progress == Progress::Failed)
+            && (passes_loss
+                || fetched.found > catch_up.told_of
+                || fetched.progress == Progress::Failed)
         {
             catch_up.has_new_gap = true;
         }
@@ -245,7 +248,6 @@ impl Sessions {
             catch_up.report_gap(session, &mut frames); // V2.4
         }
         catch_up.told_of = catch_up.told_of.max(fetched.found);
-        catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
         for message in &fetched.messages {
             catch_up.add(cx, session, message, &mut frames);
         }

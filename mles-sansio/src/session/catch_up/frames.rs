@@ -12,34 +12,36 @@ use crate::wire::envelope;
 use crate::wire::replay::{self, GAP_NOTICE};
 
 impl CatchUp {
-    /// The window may still contain messages that a full archive has dropped, even during the catch-up. They precede the batch.
-    pub(super) fn add_older_window(&self, channel: &Channel, fetched: &mut Fetched) {
-        if let Some(first) = fetched.messages.first().filter(|_| fetched.has_hole) {
-            let window = channel.history.newest_messages().map(|(_, record)| record);
-            let older = window.filter(|record| {
-                (self.plan.floor..first.record.ts).contains(&record.ts)
-                    && record.origin != first.record.origin
-            });
-            let mut older = Vec::from_iter(older.cloned().map(|record| {
-                Archived {
-                    follows_hole: first.follows_hole
-                        || channel
-                            .history
-                            .losses
-                            .iter()
-                            .any(|mark| mark.origin == record.origin),
-                    ..record.into()
-                }
-            }));
-            older.retain(|message| {
-                !self
-                    .plan
-                    .since
-                    .as_ref()
-                    .is_some_and(|since| since.covers(message.record.id()))
-            });
-            fetched.messages.splice(..0, older.into_iter().rev());
-        }
+    /// The window may still contain messages that a full archive has dropped, even during the catch-up. They precede the
+    /// batch. Returns whether they pass a loss of the window, whose message the catch-up then no longer fetches.
+    pub(super) fn add_older_window(&self, channel: &Channel, fetched: &mut Fetched) -> bool {
+        let Some(first) = fetched.messages.first().filter(|_| fetched.has_hole) else {
+            return false;
+        };
+        let lacks = |id| !self.plan.since.as_ref().is_some_and(|it| it.covers(id));
+        let window = channel.history.newest_messages().map(|(_, record)| record);
+        let older = window.filter(|record| {
+            (self.plan.floor..first.record.ts).contains(&record.ts)
+                && record.origin != first.record.origin
+                && lacks(record.id())
+        });
+        let mut passes_loss = false;
+        let older = Vec::from_iter(older.cloned().map(|record| {
+            let losses = || {
+                channel
+                    .history
+                    .losses
+                    .iter()
+                    .filter(|mark| mark.origin == record.origin)
+            };
+            passes_loss |= losses().any(|mark| lacks(mark.id()));
+            Archived {
+                follows_hole: first.follows_hole || losses().next().is_some(),
+                ..record.into()
+            }
+        }));
+        fetched.messages.splice(..0, older.into_iter().rev());
+        passes_loss
     }
 
     /// A batch may have been selected by dates that no longer hold.

@@ -336,11 +336,7 @@ impl Recorder {
             tracing::debug!("corrected dates in {:?}", correction.channel);
         }
         if let Some(writer) = &mut self.writer {
-            writer
-                .batch
-                .changes
-                .corrections
-                .extend_from_slice(corrections);
+            writer.batch.changes.add_corrections(corrections);
             writer.put();
         }
     }

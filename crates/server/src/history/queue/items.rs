@@ -102,7 +102,19 @@ impl Changes {
     }
 
     pub(crate) fn append(&mut self, later: Self) {
-        for correction in &later.corrections {
+        self.add_corrections(&later.corrections);
+        self.time = later.time.or(self.time);
+        self.deletions.extend(later.deletions);
+        self.holes.extend(later.holes);
+        self.watches.extend(later.watches);
+        for ((channel, origin), newest) in later.losses {
+            self.add_loss(channel, origin, newest);
+        }
+    }
+
+    /// Also corrects the losses and holes that precede the corrections.
+    pub(crate) fn add_corrections(&mut self, corrections: &[DateCorrection]) {
+        for correction in corrections {
             for ((channel, _), (_, ts)) in &mut self.losses {
                 correct(correction, channel, ts);
             }
@@ -110,14 +122,7 @@ impl Changes {
                 correct(correction, &hole.channel, &mut hole.ts);
             }
         }
-        self.time = later.time.or(self.time);
-        self.corrections.extend(later.corrections);
-        self.deletions.extend(later.deletions);
-        self.holes.extend(later.holes);
-        self.watches.extend(later.watches);
-        for ((channel, origin), newest) in later.losses {
-            self.add_loss(channel, origin, newest);
-        }
+        self.corrections.extend_from_slice(corrections);
     }
 
     pub(crate) fn is_empty(&self) -> bool {

@@ -61,7 +61,11 @@ impl Ledger<'_> {
         // A message that is deleted later has still replaced the earlier ones in an archive of latest messages.
         let of_channel = self.messages.iter().filter(|it| it.channel == channel);
         let copies = of_channel.flat_map(|message| &message.copies);
-        let deleted = copies.filter(|copy| copy.deleted.is_some());
+        let deleted = copies.filter(|copy| {
+            copy.deleted.is_some()
+                && !copy.is_misdated()
+                && copy.receipts.iter().any(|it| it.server == own.server)
+        });
         let successors = deleted
             .map(|copy| (copy.date, copy.id))
             .chain(peer.rows.iter().map(|(id, row)| (row.date, *id)));

@@ -208,7 +208,7 @@ impl Ledger<'_> {
             .filter(|it| it.channel == reader.setup.channel)
             .flat_map(|it| &it.copies);
         let mut earlier = self.steps.iter().filter(|step| step.at < gap.at);
-        earlier.any(|step| step.action == Action::Restart)
+        earlier.any(|step| step.action == Action::Restart && step.target == reader.setup.server)
             && gap.after.is_some_and(|id| {
                 copies.all(|copy| copy.id != id) && left.all(|copy| copy.id.origin != id.origin)
             })
@@ -250,7 +250,9 @@ impl Ledger<'_> {
             .first()
             .is_some_and(|first| Some(first.at) < self.audit_at);
         // Exception 4: a file that becomes readable late gets corrected dates after those of newer messages.
-        let has_vague_position = ((has_second_fault || self.has_damage()) && reader.has_wrong_date
+        let has_vague_position = ((has_second_fault
+            || self.has_step_at(setup.server, Action::Damage))
+            && reader.has_wrong_date
             || self.may_trust_wrong_clock)
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);

@@ -106,6 +106,11 @@ impl Ledger<'_> {
         self.steps.iter().any(|step| matches(step.action))
     }
 
+    pub(super) fn has_step_at(&self, server: usize, action: Action) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| step.action == action && step.target == server)
+    }
+
     /// Whether a server may have lost a message, and have copied it from a peer later.
     pub(super) fn may_be_repaired(&self, receipt: &Receipt) -> bool {
         self.setup.servers.len() > 1
@@ -159,7 +164,7 @@ impl Ledger<'_> {
                     && receipt.at + 2 * SECOND < now
             });
         // A successor that crashes before it gets the file has stored nothing.
-        let may_lack_file = self.overlaps(server) > 0 && self.has_step(|it| it == Action::Crash);
+        let may_lack_file = self.overlaps(server) > 0 && self.has_step_at(server, Action::Crash);
         self.may_trust_wrong_clock |= may_lose_time || may_lack_file || !has_message;
     }
 

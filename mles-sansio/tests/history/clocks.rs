@@ -112,9 +112,11 @@ fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
     let started = server.world.now.unix;
     server.post("m1");
     let delay = server.world.now.unix - started;
-    let corrected = server.outputs.iter().find_map(|output| match output {
-        Output::CorrectDates(correction) => Some(correction.apply(misdated)),
-        _ => None,
+    let corrected = server.outputs.iter().find_map(|output| {
+        let Output::CorrectDates(correction) = output else {
+            return None;
+        };
+        Some(correction.apply(misdated))
     });
     let plausible = START + 7..=START + 7 + delay;
     assert!(plausible.contains(&corrected.unwrap()), "{corrected:?}");

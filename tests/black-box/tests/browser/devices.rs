@@ -250,6 +250,21 @@ pub(super) fn a_lost_phone(binary: &Binary) {
     tab.wait_for(&is_shown("enter"));
     tab.click("#enter");
     tab.wait_for(&format!("{JOINED} && {refused} === 0"));
+
+    // The saved link contains the old key, but a new phone still gets its channels from it.
+    let phone = Browser::start().open();
+    phone.go(&format!("{}#channel=family&{new_key}", page_of(&server)));
+    phone.wait_for(&is_shown("enter"));
+    phone.click("#enter");
+    phone.wait_for(JOINED);
+    phone.go(&old_link);
+    phone.wait_for("document.getElementById('pair')");
+    phone.click("#pair");
+    let has_all = format!("{JOINED} && {TITLES} === 'club,family,gifts' && {refused} === 0");
+    phone.wait_for(&has_all);
+    phone.reload();
+    phone.wait_for(&has_all);
+
     open_pairing_dialog(&tab);
     tab.wait_for("document.getElementById('unpairOthers')");
     tab.click("#unpairOthers");

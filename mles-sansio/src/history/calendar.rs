@@ -54,7 +54,7 @@ pub(crate) struct Calendar {
     /// The latest date of earlier runs.
     restored: u64,
     last_given: u64,
-    /// Whether this run has corrected dates.
+    /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
     stored_at: Option<Instant>,

@@ -3,6 +3,8 @@
 //! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
 //! only as fast as time passes, so a large jump does not move it.
 
+use core::ops::Range;
+
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Instant, Now};
 
@@ -53,7 +55,11 @@ pub(crate) struct Calendar {
     pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
+    /// The dates of this run's first and last entry, or 0.
+    first_given: u64,
     last_given: u64,
+    /// Where wrong dates belong that a store has supplied only after this run's last entry.
+    pub(crate) before_run: Option<Range<u64>>,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -65,6 +71,10 @@ impl Calendar {
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
         // A jump of the clock in this run explains the dates up to `latest`.
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
+        if is_unexplained && !is_ahead(self.latest, now) && self.first_given <= now.unix {
+            let before_run = stored.map(|stored| stored.date..self.first_given);
+            self.before_run = before_run.filter(|dates| !dates.is_empty());
+        }
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
         // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
@@ -192,6 +202,10 @@ impl Calendar {
         } else {
             date
         };
+        if self.first_given == 0 {
+            self.first_given = date;
+        }
+        self.before_run = None;
         self.last_given
     }
 

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::Node;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{GroupId, Name, Now, Output};
+use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
 use crate::history::calendar::is_ahead;
 
@@ -56,16 +56,29 @@ impl Node {
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
+        // V8.3: the messages of a store that is read late precede those of this run.
+        let before_run = cx.calendar.as_mut().and_then(|it| it.before_run.take());
+        let of_all_channels = cx.channels.forgotten.of_all_channels;
+        let precedes = |origin: NodeId, date: u64| {
+            let is_of_this_run =
+                origin == cx.node_id || of_all_channels.is_some_and(|mark| mark.origin == origin);
+            date <= latest_right && !(before_run.is_some() && is_of_this_run)
+        };
+        let date_of_loss = |mark: &Mark| precedes(mark.origin, mark.ts).then_some(mark.ts.min(now));
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
         let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
         let newest_right = newest_right.filter(|date| *date <= latest_right);
-        let (mut groups, mut floor) = (Vec::new(), floor.min(now).max(newest_right.unwrap_or(0)));
+        let (mut floor, end) = match &before_run {
+            Some(dates) => (dates.start, dates.end - 1),
+            None => (floor.min(now).max(newest_right.unwrap_or(0)), now),
+        };
+        let mut groups = Vec::new();
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
             let history = &channel.history;
-            let dates = history.iter().map(|record| record.ts);
-            floor = dates
-                .filter(|date| *date <= latest_right)
+            floor = history
+                .iter()
+                .filter(|record| precedes(record.origin, record.ts))
+                .map(|record| record.ts)
                 .chain(history.losses.iter().filter_map(date_of_loss))
                 .fold(floor, u64::max);
             groups.push(group);
@@ -77,7 +90,7 @@ impl Node {
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,
-            ahead: latest - cx.now.unix,
+            ahead: latest - end,
             floor: latest_right.min(floor + 1),
         };
         for group in groups {

@@ -121,3 +121,20 @@ fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
     let plausible = START + 7..=START + 7 + delay;
     assert!(plausible.contains(&corrected.unwrap()), "{corrected:?}");
 }
+
+/// V8.3
+#[test]
+fn wrong_dates_of_a_file_that_is_read_late_precede_this_run() {
+    let mut server = trusting(START);
+    server.world.advance(HOUR / 4);
+    server.post("m1");
+    server.world.advance(HOUR / 4);
+    server.step(Input::RestoreTime {
+        trusted: Some(TrustedTime::at(START)),
+        newest: START + DAY,
+    });
+    server.restore(record(A, 1, 5));
+    server.restore(record(A, 2, DAY));
+    server.post("m2");
+    assert_eq!(server.window(), "a1 a2 m1 m2");
+}

@@ -249,10 +249,7 @@ impl Ledger<'_> {
             .deliveries
             .first()
             .is_some_and(|first| Some(first.at) < self.audit_at);
-        // Exception 4: a file that becomes readable late gets corrected dates after those of newer messages.
-        let has_vague_position = ((has_second_fault
-            || self.has_step_at(setup.server, Action::Damage))
-            && reader.has_wrong_date
+        let has_vague_position = (has_second_fault && reader.has_wrong_date
             || self.may_trust_wrong_clock)
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);

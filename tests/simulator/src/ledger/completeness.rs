@@ -16,6 +16,15 @@ impl Reader {
             .collect()
     }
 
+    /// Exception 3: the id or cursor of a late message does not show that the reader has a newer, evicted one.
+    fn follows_late_message(&self, gap: &Gap) -> bool {
+        let before = &self.deliveries[..gap.place];
+        self.setup.kind.resumes_by_date()
+            && before.last().is_some_and(|last| {
+                last.at < self.connection.1 && before.iter().any(|other| other.date > last.date)
+            })
+    }
+
     fn reads(&self, channel: usize) -> bool {
         channel == self.setup.channel || self.setup.kind.is_feed() && self.setup.key != Key::Guest
     }
@@ -138,60 +147,51 @@ impl Ledger<'_> {
         // server cannot know whether all of those messages have arrived.
         let knows_all =
             self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
-        let is_needless = reader
-            .gaps
-            .first()
-            .is_some_and(|gap| self.is_calm_until(gap.at));
-        let may_forget = self.setup.limits.history_bytes < 1 << 20; // V2.3
-        // V2.1: a window that has evicted a message does not know whether older ones existed.
-        let may_forget = may_forget
-            || self.setup.limits.channel_bytes < self.bytes as u64
-                && self.setup.servers[setup.server].keep[setup.channel] == "latest";
-        // The same applies if new messages evict one while a joiner waits, although the joiner still gets it.
-        // It waits for a peer, or for the archive to refill the window.
-        let has_waited = |gap: &Gap| {
-            reader.deliveries.iter().any(|delivery| {
-                let mut copies = self.messages[delivery.message].copies.iter();
-                copies.any(|copy| (delivery.connected_at..gap.at).contains(&copy.at()))
-            })
-        };
-        let of_channel = self
-            .messages
-            .iter()
-            .filter(|message| message.channel == setup.channel);
-        let may_evict = of_channel.count() > self.setup.limits.window
-            || self.setup.limits.channel_bytes < self.bytes as u64;
-        let may_forget = may_forget
-            || may_evict
-                && match self.setup.servers[setup.server].keep[setup.channel] {
-                    "" => !self.is_single(),
-                    "latest" => !self.is_single() || reader.gaps.first().is_some_and(has_waited),
-                    _ => false,
-                }
-                && reader.gaps.iter().all(|gap| gap.place == 0);
-        // Exception 3: the id or cursor of a late message does not show that the reader has a newer, evicted one.
-        let follows_late_message = reader.gaps.first().is_some_and(|gap| {
-            let mut dates = reader.deliveries[..gap.place]
-                .iter()
-                .map(|delivery| delivery.date);
-            let last = reader.deliveries[..gap.place].last();
-            dates.next_back() < dates.max() && last.is_some_and(|it| it.at < reader.connection.1)
-        });
-        let may_forget =
-            may_forget || may_evict && setup.kind.resumes_by_date() && follows_late_message;
-        let may_forget = may_forget
-            || may_evict
-                && reader
-                    .gaps
-                    .first()
-                    .is_some_and(|gap| self.follows_forgotten_run(reader, gap));
-        if is_needless && !may_forget && knows_all && !lacks_any && !reader.has_moved {
+        let is_needless =
+            |gap: &Gap| self.is_calm_until(gap.at) && !self.may_be_unsure(reader, gap);
+        if knows_all
+            && !lacks_any
+            && !reader.has_moved
+            && reader.gaps.first().is_some_and(is_needless)
+        {
             return reader.violates(
                 "a server that lacks nothing reports no gap",
                 "lacks nothing".to_owned(),
             );
         }
         Ok(())
+    }
+
+    /// Whether the limits of its window can keep a server from knowing that a reader's first gap is needless.
+    fn may_be_unsure(&self, reader: &Reader, gap: &Gap) -> bool {
+        let (limits, channel) = (self.setup.limits, reader.setup.channel);
+        let may_forget_channel = limits.history_bytes < 1 << 20; // V2.3
+        let messages = self.messages.iter().filter(|it| it.channel == channel);
+        let may_evict =
+            messages.count() > limits.window || limits.channel_bytes < self.bytes as u64;
+        may_forget_channel
+            || may_evict
+                && (self.knows_only_newest_loss(reader, gap)
+                    || reader.follows_late_message(gap)
+                    || self.follows_forgotten_run(reader, gap))
+    }
+
+    /// Exception 6: without an archive, a window that has evicted a message does not know whether older ones existed.
+    fn knows_only_newest_loss(&self, reader: &Reader, gap: &Gap) -> bool {
+        // A joiner still gets a message that is evicted while it waits for a peer, or for the refill of the window.
+        let has_waited = reader.deliveries.iter().any(|delivery| {
+            let mut copies = self.messages[delivery.message].copies.iter();
+            copies.any(|copy| (delivery.connected_at..gap.at).contains(&copy.at()))
+        });
+        let is_at_start = reader.gaps.iter().all(|gap| gap.place == 0);
+        match self.setup.servers[reader.setup.server].keep[reader.setup.channel] {
+            "" => is_at_start && !self.is_single(),
+            "latest" => {
+                self.setup.limits.channel_bytes < self.bytes as u64
+                    || is_at_start && (!self.is_single() || has_waited)
+            }
+            _ => false,
+        }
     }
 
     /// Exception 7: a member resumes with an announcement of an earlier run that has left no message on the channel.

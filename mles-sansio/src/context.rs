@@ -123,6 +123,13 @@ impl Context {
         Now { unix, ..self.now }
     }
 
+    /// The current time, with the trusted time in place of a clock that is far behind it (V8.2).
+    pub(crate) fn trusted_now(&self) -> Now {
+        let trusted = self.calendar.as_ref().and_then(|it| it.overrides(self.now));
+        let unix = trusted.unwrap_or(self.now.unix);
+        Now { unix, ..self.now }
+    }
+
     /// Passes the trusted time to the runtime if that is due. `is_writing`: the runtime is about to write anyway.
     #[inline]
     pub(crate) fn store_time(&mut self, is_writing: bool) {

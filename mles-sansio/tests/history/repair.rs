@@ -1,6 +1,6 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
-use mles_sansio::history::{Input, Loss, Retention};
+use mles_sansio::history::{Input, Loss, Retention, TrustedTime};
 use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
@@ -274,6 +274,22 @@ fn a_copy_from_the_future_holds_up_no_other_copy() {
     server.forward(peer, &record(B, 1, 9));
     assert_eq!(stored(&server), "a1 b1");
     assert_eq!(server.store.holes[0].seq, 2);
+}
+
+/// V8.2, V9.7
+#[test]
+fn a_clock_that_is_behind_does_not_misdate_the_holes_of_a_supplier() {
+    let mut server = archive(&[1], &[]);
+    let later = 2 * HOUR.as_micros() as u64;
+    server.step(Input::RestoreTime {
+        trusted: Some(TrustedTime::at(START + later)),
+        newest: START + 1,
+    });
+    let (peer, _) = asking(&mut server);
+    let holes = format!("00000000000a.2.{}", START + later);
+    server.tell(peer, copies(1, "", &holes));
+    server.forward(peer, &record(B, 1, 9));
+    assert_eq!(server.store.holes[0].ts, START + later);
 }
 
 /// V9.7

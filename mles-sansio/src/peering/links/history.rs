@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::channel_sync::ChannelSync;
 use super::link::Link;
 use super::{Effect, Links};
-use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId, Now};
+use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
 use crate::channel::{Mark, Noticed};
 use crate::context::Context;
 use crate::history::calendar::is_ahead;
@@ -104,10 +104,9 @@ impl Links {
             return None;
         }
         // V5.3: F1.6 holds back only the messages that a wrong clock has dated, and not their losses.
-        let trusted = cx.calendar.as_ref().and_then(|it| it.overrides(cx.now)); // V8.2
-        let unix = trusted.unwrap_or(cx.now.unix);
-        if is_ahead(loss.ts, Now { unix, ..cx.now }) {
-            loss.ts = loss.ts.min(unix.max(channel.last_ts));
+        let now = cx.trusted_now();
+        if is_ahead(loss.ts, now) {
+            loss.ts = loss.ts.min(now.unix.max(channel.last_ts));
         }
         // This node may have corrected the date of the origin's previous message differently (S2.5).
         let previous = channel.versions.latest_ts(loss.origin);

@@ -246,7 +246,7 @@ impl Asker {
         };
         let supply = &mut copies.supply;
         (supply.last, supply.deleted, supply.holes) = (header.last, header.deleted, header.holes);
-        if supply.postpone_future(&copies.asked, cx.now.unix) {
+        if supply.postpone_future(&copies.asked, cx.trusted_now().unix) {
             self.rounds.note_incomplete();
         }
         if supply.messages.is_empty() && supply.deleted.is_empty() {

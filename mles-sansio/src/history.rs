@@ -96,7 +96,8 @@ pub enum Input {
     /// times the largest message. One more message may exceed the limit, and so may a small batch of each further
     /// channel. The default is 56 MiB.
     LimitCatchUps(u64),
-    /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages. The runtime then also gets
+    /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages, and also before them if
+    /// other inputs can arrive meanwhile. The runtime then also gets
     /// a [`DateCorrection`](crate::DateCorrection) with an empty channel name, which applies to all channels.
     RestoreTime {
         /// The last [`Output::TrustedTime`], if an earlier run has emitted one.

@@ -3,8 +3,6 @@
 //! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
 //! only as fast as time passes, so a large jump does not move it.
 
-use core::ops::Range;
-
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Instant, Now};
 
@@ -58,8 +56,8 @@ pub(crate) struct Calendar {
     /// The dates of this run's first and last entry, or 0.
     first_given: u64,
     last_given: u64,
-    /// Where wrong dates belong that a store has supplied only after this run's last entry.
-    pub(crate) before_run: Option<Range<u64>>,
+    /// Whether the clock has jumped ahead in this run, or a date has stayed far ahead of it.
+    pub(crate) is_disturbed: bool,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -71,10 +69,6 @@ impl Calendar {
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
         // A jump of the clock in this run explains the dates up to `latest`.
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
-        if is_unexplained && !is_ahead(self.latest, now) && self.first_given <= now.unix {
-            let before_run = stored.map(|stored| stored.date..self.first_given);
-            self.before_run = before_run.filter(|dates| !dates.is_empty());
-        }
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
         // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
@@ -136,6 +130,7 @@ impl Calendar {
         };
         trusted.date += elapsed.min(now.unix.saturating_sub(trusted.date));
         let lead = now.unix.saturating_sub(trusted.date);
+        self.is_disturbed |= lead > AHEAD_MAX;
         if lead <= AHEAD_MAX {
             *trusted = TrustedTime::at(trusted.date + lead);
             self.floor = trusted.date;
@@ -182,6 +177,13 @@ impl Calendar {
             && now.unix >= EARLIEST
     }
 
+    /// The time just before this run's first entry, if only a store that was read later can contain wrong dates (V8.3).
+    pub(crate) fn before_run(&self) -> Option<u64> {
+        self.first_given
+            .checked_sub(1)
+            .filter(|_| !self.is_disturbed)
+    }
+
     /// No date is ahead of the clock any longer.
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));
@@ -205,7 +207,6 @@ impl Calendar {
         if self.first_given == 0 {
             self.first_given = date;
         }
-        self.before_run = None;
         self.last_given
     }
 

@@ -7,7 +7,7 @@ use super::Node;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
-use crate::history::calendar::is_ahead;
+use crate::history::calendar::{Calendar, is_ahead};
 
 impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
@@ -43,6 +43,8 @@ impl Node {
         let is_wrong = calendar.is_wrong(latest, cx.now);
         if is_wrong {
             calendar.note_correction(cx.now);
+        } else if is_ahead(latest, cx.now) {
+            calendar.is_disturbed = true;
         }
         cx.store_time(false);
         if is_wrong {
@@ -56,9 +58,10 @@ impl Node {
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        // V8.3: the messages of a store that is read late precede those of this run.
-        let before_run = cx.calendar.as_mut().and_then(|it| it.before_run.take());
+        let before_run = cx.calendar.as_ref().and_then(Calendar::before_run);
+        let before_run = before_run.filter(|date| *date < now);
         let of_all_channels = cx.channels.forgotten.of_all_channels;
+        // Whether the corrected dates have to follow this one.
         let precedes = |origin: NodeId, date: u64| {
             let is_of_this_run =
                 origin == cx.node_id || of_all_channels.is_some_and(|mark| mark.origin == origin);
@@ -68,9 +71,9 @@ impl Node {
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
         let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
         let newest_right = newest_right.filter(|date| *date <= latest_right);
-        let (mut floor, end) = match &before_run {
-            Some(dates) => (dates.start, dates.end - 1),
-            None => (floor.min(now).max(newest_right.unwrap_or(0)), now),
+        let mut floor = match before_run {
+            Some(date) => date.saturating_sub(1),
+            None => floor.min(now).max(newest_right.unwrap_or(0)),
         };
         let mut groups = Vec::new();
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
@@ -90,7 +93,7 @@ impl Node {
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,
-            ahead: latest - end,
+            ahead: latest - before_run.unwrap_or(now),
             floor: latest_right.min(floor + 1),
         };
         for group in groups {

@@ -122,19 +122,46 @@ fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
     assert!(plausible.contains(&corrected.unwrap()), "{corrected:?}");
 }
 
+/// A server that could not read its file at the start, and has accepted `m1` since.
+fn without_file() -> Server {
+    let mut server = Server::new(9);
+    server.world.advance(HOUR / 4);
+    server.step(Input::RestoreTime {
+        trusted: None,
+        newest: 0,
+    });
+    server.post("m1");
+    server.world.advance(HOUR / 4);
+    server
+}
+
+fn time_of_file(newest: u64) -> Input {
+    let trusted = Some(TrustedTime::at(START));
+    Input::RestoreTime { trusted, newest }
+}
+
 /// V8.3
 #[test]
 fn wrong_dates_of_a_file_that_is_read_late_precede_this_run() {
-    let mut server = trusting(START);
-    server.world.advance(HOUR / 4);
-    server.post("m1");
-    server.world.advance(HOUR / 4);
-    server.step(Input::RestoreTime {
-        trusted: Some(TrustedTime::at(START)),
-        newest: START + DAY,
-    });
+    let mut server = without_file();
+    server.step(time_of_file(START + 2 * DAY));
     server.restore(record(A, 1, 5));
     server.restore(record(A, 2, DAY));
     server.post("m2");
-    assert_eq!(server.window(), "a1 a2 m1 m2");
+    server.restore(record(A, 3, 2 * DAY));
+    server.step(time_of_file(START + 2 * DAY));
+    server.post("m3");
+    assert_eq!(server.window(), "a1 a2 a3 m1 m2 m3");
+}
+
+/// V8.3
+#[test]
+fn a_file_that_is_read_during_a_jump_keeps_the_order_of_this_run() {
+    let mut server = without_file();
+    server.world.now.unix += DAY;
+    server.post("m2");
+    server.step(time_of_file(START + 400 * DAY));
+    server.world.now.unix -= DAY;
+    server.post("m3");
+    assert_eq!(server.window(), "m1 m2 m3");
 }

@@ -26,7 +26,7 @@ pub(crate) fn open(
     let opened = Database::open(path, patience, machine).and_then(|database| {
         // Only a running server has no patience. Its clients and peers must learn of a loss before any later message.
         if patience.is_zero() {
-            database.read(Order::Written, &mut drop)?; // Damage is such a loss.
+            restore(read_time(&database)?.into()); // Damage is such a loss.
             database.read_losses(restore)?;
             database.read(Order::Dated, restore)?;
         } else {
@@ -38,6 +38,26 @@ pub(crate) fn open(
         Err(Trouble::Passing(why)) => Err(Trouble::Passing(inaccessible(path).unwrap_or(why))),
         opened => opened,
     }
+}
+
+/// Reads the whole file for its trusted time and its latest date. A running node needs both before the first entry,
+/// because any input between two entries can make it correct their dates (V8.1).
+fn read_time(database: &Database) -> Result<history::Input, Trouble> {
+    let (mut stored, mut latest) = (None, 0);
+    database.read(Order::Written, &mut |input| {
+        // The node skips an entry with a larger date.
+        if let Input::Restore { record, .. } = &input
+            && record.ts < 1 << 53
+        {
+            latest = latest.max(record.ts);
+        } else if let Input::History(history::Input::RestoreTime { trusted, newest }) = input {
+            (stored, latest) = (trusted, latest.max(newest));
+        }
+    })?;
+    Ok(history::Input::RestoreTime {
+        trusted: stored,
+        newest: latest,
+    })
 }
 
 /// Restores the readable entries. The last skipped number of each channel and origin counts as a loss.

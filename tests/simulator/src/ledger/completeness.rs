@@ -176,7 +176,7 @@ impl Ledger<'_> {
                     || self.follows_forgotten_run(reader, gap))
     }
 
-    /// Exception 6: without an archive, a window that has evicted a message does not know whether older ones existed.
+    /// Exception 6: unless an archive has them, a server does not know whether messages preceded an evicted one.
     fn knows_only_newest_loss(&self, reader: &Reader, gap: &Gap) -> bool {
         // A joiner still gets a message that is evicted while it waits for a peer, or for the refill of the window.
         let has_waited = reader.deliveries.iter().any(|delivery| {

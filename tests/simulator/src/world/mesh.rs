@@ -17,19 +17,20 @@ impl World<'_> {
     pub(super) fn mesh_delay(&self, frame: &Frame) -> Time {
         let is_handshake = str::from_utf8(&frame.payload)
             .is_ok_and(|text| text.contains(r#""channel":"mles""#) && text.contains(r#""ts":"#));
-        if is_handshake {
-            0
-        } else {
-            SECOND << (self.setup.seed / 20 % 4)
-        }
+        if is_handshake { 0 } else { self.line_delay() }
+    }
+
+    fn line_delay(&self) -> Time {
+        SECOND << (self.setup.seed / 20 % 4)
     }
 
     pub(super) fn await_tree(&mut self) {
-        let (mut upstreams, mut changes, mut changed_at) = (self.upstreams(), 0, 0);
+        let (mut upstreams, mut changes, mut late_changes) = (self.upstreams(), 0, 0);
         while self.now() + SECOND < MESH_TIME {
             self.run_for(SECOND / 10);
             if std::mem::replace(&mut upstreams, self.upstreams()) != upstreams {
-                (changes, changed_at) = (changes + 1, self.now());
+                changes += 1;
+                late_changes += usize::from(self.now() + 40 * SECOND > MESH_TIME);
             }
         }
         self.count(Rare::TreeFormsSlowly, changes > 2);
@@ -38,7 +39,13 @@ impl World<'_> {
         };
         let is_tree = upstreams[root_of(0)].is_none()
             && (0..upstreams.len()).all(|server| root_of(server) == root_of(0));
-        if !is_tree || changed_at + 40 * SECOND > MESH_TIME {
+        // R1.6: if a round trip takes over 10 s, a node can lose a working upstream, and find another.
+        let tolerated = if 2 * self.line_delay() > 10 * SECOND {
+            2
+        } else {
+            0
+        };
+        if !is_tree || late_changes > tolerated {
             let evidence = format!("After {changes} changes, the upstreams are {upstreams:?}.");
             self.early_violation
                 .get_or_insert(Violation::new("a stable tree forms", evidence));

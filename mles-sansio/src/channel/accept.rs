@@ -28,7 +28,7 @@ pub(crate) struct Accepted {
     pub(crate) record: Option<Record>,
     /// Whether some member may not read it (V4.5).
     pub(crate) is_restricted: bool,
-    /// Whether the channel has feeds or a silence alarm.
+    /// Whether feeds or a silence alarm have to learn of it.
     pub(crate) is_observed: bool,
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
@@ -80,9 +80,12 @@ impl Channel {
         if self.has_accepted(own, &record) {
             return None;
         }
-        self.history.losses.recover(&record);
+        let is_repeated = self.history.losses.recover(&record);
         self.count_as_accepted(own, &mut record.entry, origins);
-        Some(self.accept(record, None, config))
+        let mut accepted = self.accept(record, None, config);
+        // Z2.1: feeds outlast a channel, so they have had this message or a gap notice.
+        accepted.is_observed &= !is_repeated;
+        Some(accepted)
     }
 
     /// Records the number and the time of a message from a link.

@@ -112,12 +112,16 @@ impl Losses {
     }
 
     /// A peer supplies a message. It has reported its own losses before (V5.3), so an inherited one is obsolete.
+    /// Returns whether an inherited loss includes the message.
     #[inline]
-    pub(crate) fn recover(&mut self, entry: &Entry) {
-        if !self.inherited.is_empty() {
+    pub(crate) fn recover(&mut self, entry: &Entry) -> bool {
+        let includes = |mark: &Mark| mark.origin == entry.origin && mark.seq >= entry.seq;
+        let was_lost = self.inherited.iter().any(includes);
+        if was_lost {
             self.inherited
                 .retain(|mark| (mark.origin, mark.seq) != (entry.origin, entry.seq));
         }
+        was_lost
     }
 
     pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {

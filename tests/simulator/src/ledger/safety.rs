@@ -85,8 +85,6 @@ impl Ledger<'_> {
             if !messages.insert(number) {
                 let is_excused = match earlier {
                     _ if is_member => false,
-                    // Exception 2
-                    Some(_) if kind.is_feed() && self.is_supplied_again(delivery) => true,
                     // Exception 6
                     Some(connected_at)
                         if connected_at != delivery.connected_at
@@ -179,25 +177,6 @@ impl Ledger<'_> {
             && limits.channel_bytes < self.bytes as u64
             && self.messages.iter().any(is_large)
             && reader.gaps.iter().any(is_at_resume)
-    }
-
-    /// Whether a server without older messages may have forgotten the channel, and has got the message from a peer again.
-    fn is_supplied_again(&self, delivery: &Delivery) -> bool {
-        let copies = self.messages[delivery.message].copies.iter();
-        let receipts = copies
-            .filter(|copy| copy.id == delivery.id)
-            .flat_map(|copy| &copy.receipts);
-        // V5.6: an archive with only the latest message does not tell peers what it has had.
-        let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
-        let mut unkept = receipts.filter(|receipt| {
-            receipt.server == delivery.server
-                && (!receipt.is_kept || keep == "latest")
-                && receipt.at <= delivery.at
-        });
-        let limits = self.setup.limits;
-        // A channel whose only message does not fit its window is forgotten when its last link ends.
-        let is_too_large = self.messages[delivery.message].bytes as u64 > limits.channel_bytes;
-        (limits.history_bytes < 1 << 20 || is_too_large) && unkept.nth(1).is_some()
     }
 
     fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {

@@ -4,7 +4,7 @@
 //! windows in the order of time, so the cursor of any message is a valid place to resume.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::feed::Feed;
@@ -36,8 +36,10 @@ pub(super) struct FeedProgress {
     end: Option<FeedKey>,
     /// A gap that the next batch has to report.
     pub(super) has_gap: bool,
-    /// The latest losses of the archive and of the windows that the feed was told of.
-    told: [Option<u64>; 2],
+    /// The time of the archive's latest loss that the feed was told of.
+    told_of_archive: Option<u64>,
+    /// The windows' losses that the feed was told of. A further one can be older, because the clocks of peers differ.
+    told_of_windows: BTreeSet<Position>,
 }
 
 impl FeedProgress {
@@ -52,7 +54,8 @@ impl FeedProgress {
             late: None,
             end: None,
             has_gap,
-            told: [None; 2],
+            told_of_archive: None,
+            told_of_windows: BTreeSet::new(),
         }
     }
 
@@ -180,14 +183,12 @@ impl FeedProgress {
         };
         let late = self.take_evicted_late(&sources);
         self.has_gap |= fetched.has_hole || late.as_ref().is_some_and(|late| *late <= self.after);
-        for (told, lost_at) in self
-            .told
-            .iter_mut()
-            .zip([archive.lost_at, lost.map(|loss| loss.ts).max()])
-        {
-            self.has_gap |= lost_at > *told; // Z3.4
-            *told = lost_at.max(*told);
-        }
+        let lost = BTreeSet::from_iter(lost);
+        // Z3.4
+        self.has_gap |=
+            archive.lost_at > self.told_of_archive || !lost.is_subset(&self.told_of_windows);
+        self.told_of_archive = self.told_of_archive.max(archive.lost_at);
+        self.told_of_windows = lost;
         let mut frames = Vec::from_iter(self.opening(cx, &sources, &archive));
         // The answer may lack a message that was both accepted and evicted after the request.
         let is_outdated = !has_failed && !evicted.iter().map(|loss| &loss.id).eq(known_losses);

@@ -88,8 +88,9 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         &holes,
         if fetch.is_first { 0 } else { left_at },
     );
-    for id in holes.iter().filter_map(|hole| hole.id) {
-        // The end of the hole has arrived after all. If anything is still missing, its place is unknown.
+    for (kind, id) in holes.iter().filter_map(|hole| Some((hole.kind, hole.id?))) {
+        // The end of the hole has arrived after all, or a removed message has returned. If anything is still missing,
+        // its place is unknown.
         if let Some(first) = fetched
             .messages
             .iter_mut()
@@ -97,7 +98,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
             && !first.follows_hole
             && first.record.seq <= id.number
         {
-            first.follows_hole = rows.has_row(id)?;
+            first.follows_hole = kind == HoleKind::Expired || rows.has_row(id)?;
         }
     }
     if let Some(first) = fetched.messages.first_mut() {

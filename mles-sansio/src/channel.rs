@@ -94,6 +94,8 @@ pub(crate) struct Channel {
     pub(crate) hidden_before: u64,
     pub(crate) refill: Refill,
     pub(crate) survey: SurveyState,
+    /// The newest copies from repair that count as accepted only when the upstream's history is complete (V9.8).
+    pub(crate) early_copies: Losses,
     /// The expiry of the history is not counted from an earlier time (V5.5).
     pub(crate) renewed_at: u64,
 }
@@ -359,6 +361,7 @@ impl Channel {
         }
         self.versions.dates().for_each(correct);
         self.history.losses.dates().for_each(correct);
+        self.early_copies.dates().for_each(correct);
         self.history.correct_dates(correction);
         if let SurveyState::Done { created, first_use } = &mut self.survey {
             [created, first_use].into_iter().for_each(correct);

@@ -354,6 +354,7 @@ impl Channels {
             (channel.seq_at_creation, channel.known_from).hash(state);
             (channel.holds, &channel.observers, channel.renewed_at).hash(state);
             channel.survey.hash(now, state);
+            channel.early_copies.hash(state);
             (
                 channel.hidden_before,
                 channel.refill,

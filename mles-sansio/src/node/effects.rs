@@ -132,6 +132,7 @@ impl Node {
             match effect {
                 peering::Effect::UseChanged(group) => self.bridges.recheck(group),
                 peering::Effect::Synced(group) => {
+                    self.count_copies(group);
                     self.bridges.recheck(group);
                     self.release_feeds(self.peering.links.names_state());
                     let channel = self.cx.channels.get(group);

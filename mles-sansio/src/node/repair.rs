@@ -4,8 +4,8 @@ use alloc::boxed::Box;
 
 use super::Node;
 use super::deletion::Cause;
-use crate::api::{ConnId, Record};
-use crate::channel::Refill;
+use crate::api::{ConnId, GroupId, Record};
+use crate::channel::{Mark, Noticed, Refill};
 use crate::history::{
     Copies, Deletion, FetchId, Loss, Merge, Output, Position, Purpose, RepairStatus,
 };
@@ -102,20 +102,30 @@ impl Node {
         let Some(group) = self.cx.channels.id(name) else {
             return;
         };
-        let (own, origins) = (
-            self.cx.node_id,
-            self.cx.channels.origin_limit(group, &self.cx.config),
-        );
-        // A join that is under way may still deliver the message.
-        let counts = record.origin != own && self.peering.links.is_synced(group);
+        let own = self.cx.node_id;
         self.cx.channels.update(group, |channel| {
-            if counts && !channel.has_accepted(own, record) {
-                channel
-                    .versions
-                    .record(record.origin, record.seq, record.ts, origins); // V5.6
+            if record.origin != own && !channel.has_accepted(own, record) {
+                let mark = Mark::of_entry(record, Noticed::Earlier);
+                channel.early_copies.record(mark);
             }
             if channel.refill == Refill::Done {
                 channel.refill = Refill::Due; // V4.4
+            }
+        });
+        // A join that is under way may still deliver the message.
+        if self.peering.links.is_synced(group) {
+            self.count_copies(group);
+        }
+    }
+
+    /// Counts the copies of a channel as accepted, so that no link delivers them as new messages (V9.8).
+    pub(super) fn count_copies(&mut self, group: GroupId) {
+        let origins = self.cx.channels.origin_limit(group, &self.cx.config);
+        self.cx.channels.update(group, |channel| {
+            for copy in core::mem::take(&mut channel.early_copies).own() {
+                channel
+                    .versions
+                    .record(copy.origin, copy.seq, copy.ts, origins); // V5.6
             }
         });
     }

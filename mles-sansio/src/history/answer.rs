@@ -66,7 +66,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         None => false,
     };
     let is_unplaced = is_unplaced
-        || fetched.progress == Progress::End && holes.is_empty() && has_vanished(rows, fetch)?;
+        || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, floor)?;
     holes.retain(|hole| {
         let is_covered = hole
             .id
@@ -107,13 +107,26 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
     Ok(())
 }
 
-/// Whether an archive without holes knows nothing of a channel whose window has lost messages. A damaged file can
-/// hide a channel without any error.
-fn has_vanished<R: Rows>(rows: &R, fetch: &Fetch) -> Result<bool, R::Error> {
-    let Some(loss) = fetch.losses.first().filter(|_| fetch.is_first) else {
-        return Ok(false);
-    };
-    Ok(rows.oldest_from(0)?.is_none() && rows.deleted_at(loss.id())?.is_none())
+/// Whether the archive has no trace of a message from `floor` on that the window has lost. A damaged file can hide
+/// rows without any error.
+fn has_vanished<R: Rows>(
+    rows: &R,
+    fetch: &Fetch,
+    holes: &[Hole],
+    floor: u64,
+) -> Result<bool, R::Error> {
+    let of_any_server = holes.iter().filter(|hole| hole.id.is_none());
+    let from = of_any_server.fold(floor, |from, hole| from.max(hole.ts + 1));
+    for loss in fetch.losses.iter().filter(|loss| loss.ts >= from) {
+        let id = loss.id();
+        if rows.is_unseen(id, holes)?
+            && rows.deleted_at(id)?.is_none()
+            && rows.tombstone_of(id)?.is_none()
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Marks each message that follows a hole. `previous` is the time of the message before the first one.

@@ -61,17 +61,9 @@ impl CatchUp {
         it: &Archived,
         frames: &mut Vec<Frame>,
     ) {
-        let (mut record, mut stub, plan) = (&it.record, it.stub, &mut self.plan);
-        let channel = cx.channels.get(session.group);
-        // The window may still have a payload that the archive lacks. A later replay would send it out of order.
-        if stub.is_some()
-            && plan.stubs().is_none()
-            && let Some(held) = channel.and_then(|channel| channel.history.get(record.order()))
-        {
-            (record, stub) = (held, None);
-        }
-        let channel = channel.map_or("", |it| &it.name);
-        let form = match (plan.form(record, session, cx.node_id), stub) {
+        let (record, plan) = (&it.record, &mut self.plan);
+        let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
+        let form = match (plan.form(record, session, cx.node_id), it.stub) {
             _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
             (Form::Entry, Some(stub)) => Form::Stub(stub),
             (form, _) => form,

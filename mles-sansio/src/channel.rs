@@ -363,6 +363,9 @@ impl Channel {
         self.history.losses.dates().for_each(correct);
         self.early_copies.dates().for_each(correct);
         self.history.correct_dates(correction);
+        // V8.3: corrected dates can precede right ones.
+        let dates = self.history.iter().map(|record| record.ts);
+        self.last_ts = dates.fold(self.last_ts.max(self.own_ts), u64::max);
         if let SurveyState::Done { created, first_use } = &mut self.survey {
             [created, first_use].into_iter().for_each(correct);
         }

@@ -112,15 +112,17 @@ impl Losses {
     }
 
     /// A peer supplies a message. It has reported its own losses before (V5.3), so an inherited one is obsolete.
-    /// Returns whether an inherited loss includes the message.
+    /// Returns whether this run has lost the message before it forgot the channel.
     #[inline]
     pub(crate) fn recover(&mut self, entry: &Entry) -> bool {
-        let includes = |mark: &Mark| mark.origin == entry.origin && mark.seq >= entry.seq;
-        let was_lost = self.inherited.iter().any(includes);
-        if was_lost {
-            self.inherited
-                .retain(|mark| (mark.origin, mark.seq) != (entry.origin, entry.seq));
+        if self.inherited.is_empty() {
+            return false;
         }
+        let was_lost = self.inherited.iter().any(|mark| {
+            mark.origin == entry.origin && mark.seq >= entry.seq && mark.noticed != Noticed::Earlier
+        });
+        self.inherited
+            .retain(|mark| (mark.origin, mark.seq) != (entry.origin, entry.seq));
         was_lost
     }
 

@@ -66,7 +66,8 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         None => false,
     };
     let is_unplaced = is_unplaced
-        || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, floor)?;
+        || fetched.progress == Progress::End
+            && has_vanished(rows, fetch, &holes, floor.max(left_at))?;
     holes.retain(|hole| {
         let is_covered = hole
             .id

@@ -58,6 +58,8 @@ pub(crate) struct Calendar {
     last_given: u64,
     /// Whether the clock has jumped ahead in this run, or a date has stayed far ahead of it.
     pub(crate) is_disturbed: bool,
+    /// Whether the store has supplied a date far ahead of the clock since the last correction.
+    pub(crate) has_restored_ahead: bool,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -71,6 +73,7 @@ impl Calendar {
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
+        self.has_restored_ahead |= is_ahead(newest, now);
         // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
         // downtime, but that is short if the clock agrees with the stored date.
         if let Some(stored) = stored.filter(|_| self.trusted.is_none() && is_ahead(newest, now))
@@ -177,17 +180,14 @@ impl Calendar {
             && now.unix >= EARLIEST
     }
 
-    /// The time just before this run's first entry, if only a store that was read later can contain wrong dates (V8.3).
-    pub(crate) fn before_run(&self) -> Option<u64> {
-        self.first_given
-            .checked_sub(1)
-            .filter(|_| !self.is_disturbed)
-    }
-
-    /// No date is ahead of the clock any longer.
-    pub(crate) fn note_correction(&mut self, now: Now) {
+    /// No date is ahead of the clock any longer. If the wrong dates are from a store that was read after this run's
+    /// first entry, returns the time just before that entry (V8.3).
+    pub(crate) fn note_correction(&mut self, now: Now) -> Option<u64> {
         (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));
         self.has_corrected = true;
+        let is_of_store = core::mem::take(&mut self.has_restored_ahead) && !self.is_disturbed;
+        let before_run = self.first_given.checked_sub(1);
+        before_run.filter(|date| is_of_store && *date < now.unix)
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than

@@ -7,7 +7,7 @@ use super::Node;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
-use crate::history::calendar::{Calendar, is_ahead};
+use crate::history::calendar::is_ahead;
 
 impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
@@ -41,31 +41,28 @@ impl Node {
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
+        let mut before_run = None;
         if is_wrong {
-            calendar.note_correction(cx.now);
+            before_run = calendar.note_correction(cx.now);
         } else if is_ahead(latest, cx.now) {
             calendar.is_disturbed = true;
         }
         cx.store_time(false);
         if is_wrong {
-            self.correct_all_dates(latest, floor); // V8.3
+            self.correct_all_dates(latest, floor, before_run); // V8.3
         }
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, latest: u64, floor: u64) {
+    fn correct_all_dates(&mut self, latest: u64, floor: u64, before_run: Option<u64>) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        let before_run = cx.calendar.as_ref().and_then(Calendar::before_run);
-        let before_run = before_run.filter(|date| *date < now);
-        let of_all_channels = cx.channels.forgotten.of_all_channels;
-        // Whether the corrected dates have to follow this one.
+        // Before this run, a corrected date has to follow only the right dates of its own origin.
+        let misdated = before_run.map(|_| cx.channels.origins_after(latest_right));
         let precedes = |origin: NodeId, date: u64| {
-            let is_of_this_run =
-                origin == cx.node_id || of_all_channels.is_some_and(|mark| mark.origin == origin);
-            date <= latest_right && !(before_run.is_some() && is_of_this_run)
+            date <= latest_right && misdated.as_ref().is_none_or(|it| it.contains(&origin))
         };
         let date_of_loss = |mark: &Mark| precedes(mark.origin, mark.ts).then_some(mark.ts.min(now));
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.

@@ -127,6 +127,7 @@ impl Node {
         });
         if let Some(calendar) = &mut self.cx.calendar {
             calendar.has_corrected |= is_raised;
+            calendar.has_restored_ahead |= is_ahead(self.cx.channels.latest_date, now);
         }
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);

@@ -229,7 +229,9 @@ impl Sessions {
             catch_up.progress_at = cx.now.mono;
         }
         let mut frames = Vec::new();
-        let passes_loss = catch_up.add_older_window(cx.channels.get(session.group)?, &mut fetched);
+        let channel = cx.channels.get(session.group)?;
+        catch_up.add_window_payloads(channel, &mut fetched);
+        let passes_loss = catch_up.add_older_window(channel, &mut fetched);
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);

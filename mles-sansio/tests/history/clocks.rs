@@ -144,6 +144,8 @@ fn time_of_file(newest: u64) -> Input {
 #[test]
 fn wrong_dates_of_a_file_that_is_read_late_precede_this_run() {
     let mut server = without_file();
+    let peer = server.joined_link(B);
+    server.forward(peer, &record(B, 1, server.world.now.unix - START));
     server.step(time_of_file(START + 2 * DAY));
     server.restore(record(A, 1, 5));
     server.restore(record(A, 2, DAY));
@@ -151,7 +153,7 @@ fn wrong_dates_of_a_file_that_is_read_late_precede_this_run() {
     server.restore(record(A, 3, 2 * DAY));
     server.step(time_of_file(START + 2 * DAY));
     server.post("m3");
-    assert_eq!(server.window(), "a1 a2 a3 m1 m2 m3");
+    assert_eq!(server.window(), "a1 a2 a3 m1 b1 m2 m3");
 }
 
 /// V8.3
@@ -164,4 +166,18 @@ fn a_file_that_is_read_during_a_jump_keeps_the_order_of_this_run() {
     server.world.now.unix -= DAY;
     server.post("m3");
     assert_eq!(server.window(), "m1 m2 m3");
+}
+
+/// V8.3
+#[test]
+fn a_small_step_back_keeps_the_order_of_this_run() {
+    const MINUTE: u64 = 60 * 1_000_000;
+    let mut server = without_file();
+    server.post("m2");
+    let peer = server.joined_link(B);
+    let ahead = server.world.now.unix + 5 * MINUTE - START;
+    server.forward(peer, &record(B, 1, ahead));
+    server.world.now.unix -= 58 * MINUTE;
+    server.post("m3");
+    assert_eq!(server.window(), "m1 m2 b1 m3");
 }

@@ -44,6 +44,18 @@ impl CatchUp {
         passes_loss
     }
 
+    /// The window may still have a payload that the archive lacks. A later replay would send it out of order.
+    pub(super) fn add_window_payloads(&self, channel: &Channel, fetched: &mut Fetched) {
+        if self.plan.stubs().is_some() {
+            return;
+        }
+        for message in fetched.messages.iter_mut().filter(|it| it.stub.is_some()) {
+            if let Some(held) = channel.history.get(message.record.order()) {
+                (message.record, message.stub) = (held.clone(), None);
+            }
+        }
+    }
+
     /// A batch may have been selected by dates that no longer hold.
     pub(crate) fn note_new_dates(&mut self, now: u64) {
         self.plan.expired_before = self.plan.keep.map_or(0, |keep| keep.expired_before(now));

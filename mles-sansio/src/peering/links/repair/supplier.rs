@@ -64,6 +64,10 @@ impl Supplier {
         };
         self.state = match asked {
             Request::Names(after) => {
+                // V9.3: a comparison of all channels replaces the offers, but omits a channel without messages.
+                if after.is_empty() {
+                    self.offered.clear();
+                }
                 let query = Query::Names(cx.retentions.clone().unwrap_or_default());
                 State::Reading(request(cx, conn, &after, query), Name::default())
             }

@@ -176,8 +176,8 @@ impl Ledger<'_> {
             .is_some_and(|backup| backup.at + HOUR < now && self.has_wrong_clock_at(backup.at));
     }
 
-    /// Exception 4: an idle server stores no time, so a crash makes its idle time look like downtime.
-    pub(crate) fn note_crash(&mut self, server: usize, now: Time) {
+    /// Exception 4: an idle server stores its time only when it stops. Without that record, idle time looks like downtime.
+    pub(crate) fn note_lost_time(&mut self, server: usize, now: Time) {
         let copies = self.messages.iter().flat_map(|message| &message.copies);
         let mut receipts = copies.flat_map(|copy| &copy.receipts);
         let is_recent = |receipt: &Receipt| {

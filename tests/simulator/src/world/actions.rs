@@ -149,6 +149,10 @@ impl World<'_> {
             Rare::StopWithFullDisk,
             self.servers[server].machine.has(|state| state.full_disk),
         );
+        let machine = &self.servers[server].machine;
+        if machine.has(|state| state.full_disk.max(state.slow_disk).max(state.stalled_disk)) {
+            self.ledger.note_lost_time(server, self.now());
+        }
         self.processes_of(server)
             .into_iter()
             .for_each(|process| self.stop_process(process));
@@ -171,7 +175,7 @@ impl World<'_> {
             self.ledger.unsaved_since(server, self.now(), span, amnesia),
             amnesia,
         );
-        self.ledger.note_crash(server, self.now());
+        self.ledger.note_lost_time(server, self.now());
         let has_lost = is_power_cut && self.servers[server].machine.cut_power(step.choice % 3);
         self.count(Rare::PowerCutLosesCommits, has_lost);
         self.schedule(self.now() + step.lasts, Event::Start(server));

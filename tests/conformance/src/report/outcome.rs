@@ -82,8 +82,8 @@ impl Report {
         }
         for goal in Goal::ALL {
             let meaning = match goal {
-                Goal::Interoperable => "nothing fails that shows in ordinary use",
-                Goal::Complete => "every MUST that was tried is kept",
+                Goal::Interoperable => "no failure affects ordinary use",
+                Goal::Complete => "every tested MUST rule passed",
             };
             let status = self.reached(goal);
             let word = match status == Status::Pass && self.is_key_untested {

@@ -86,7 +86,7 @@ impl Forgotten {
             .unwrap_or_else(new);
         channel.lost = channel.lost.merge(lost);
         if self.is_inherited {
-            channel.losses.record_new(mark);
+            channel.losses.renew(mark);
         }
         self.recent.push_back(channel);
         if self.recent.len() > FORGOTTEN_MAX

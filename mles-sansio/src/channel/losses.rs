@@ -86,6 +86,16 @@ impl Losses {
         }
     }
 
+    /// Like [`record_new`](Self::record_new), but a message that this run has lost again counts as this run's loss.
+    pub(crate) fn renew(&mut self, mark: Mark) {
+        self.record_new(mark);
+        let is_same =
+            |known: &&mut Mark| known.id() == mark.id() && known.noticed == Noticed::Earlier;
+        if let Some(known) = self.own.iter_mut().find(is_same) {
+            known.noticed = mark.noticed;
+        }
+    }
+
     #[cold]
     fn add_origin(&mut self, mark: Mark) {
         let oldest = (0..self.own.len()).min_by_key(|at| self.own[*at].ts);

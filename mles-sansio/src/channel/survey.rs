@@ -3,10 +3,11 @@
 //! A window forgets origins when the server restarts, and when the window is evicted. Without the
 //! archive's numbers, a peer would send the messages of those origins again.
 
+use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use super::{Channel, Mark, Noticed};
-use crate::api::{Instant, NodeId};
+use crate::api::{EntryId, Instant, NodeId};
 use crate::history::Survey;
 use crate::history::log::DeletionLog;
 
@@ -42,6 +43,15 @@ impl SurveyState {
 }
 
 impl Channel {
+    /// The id before the first known number of each origin without a loss. Repair may have given an earlier run such
+    /// messages, and the stored window does not show that (V9.8).
+    pub(crate) fn numbers_before_window(&self) -> Vec<EntryId> {
+        let has_loss = |origin| self.history.losses.own().any(|mark| mark.origin == origin);
+        let firsts = self.versions.firsts();
+        let firsts = firsts.filter(|(origin, first)| *first > 1 && !has_loss(*origin));
+        Vec::from_iter(firsts.map(|(origin, first)| EntryId::new(origin, first - 1)))
+    }
+
     /// Counts the archived messages as accepted. Those that the window lacks become its losses.
     pub(crate) fn apply_survey(
         &mut self,
@@ -61,6 +71,11 @@ impl Channel {
             if mark.origin != own {
                 self.versions
                     .record(mark.origin, mark.seq, mark.ts, origins); // V5.6
+            }
+        }
+        for loss in &survey.before_window {
+            if deletions.find(&self.name, loss.id()).is_none() {
+                self.history.losses.record(Mark::of(loss, Noticed::Earlier));
             }
         }
         self.survey = SurveyState::Done {

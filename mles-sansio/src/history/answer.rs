@@ -24,7 +24,7 @@ pub fn answer<R: Rows>(rows: &R, fetch: &Fetch, end: Progress) -> Result<Fetched
         return Ok(fetched);
     }
     if fetch.is_survey() {
-        fetched.survey = Some(peers::survey(rows, &fetch.channel)?);
+        fetched.survey = Some(peers::survey(rows, fetch)?);
     }
     if fetch.is_refill() || fetch.is_survey() {
         fetched.messages = newest(rows, fetch)?;
@@ -65,9 +65,10 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         Some(id) => rows.is_unseen(id, &holes)? && rows.deleted_at(id)?.is_none(), // V2.3
         None => false,
     };
+    // A reader with a later message was told before, unless an earlier batch has sent that message.
+    let untold_from = floor.max(if fetch.is_first { left_at } else { 0 });
     let is_unplaced = is_unplaced
-        || fetched.progress == Progress::End
-            && has_vanished(rows, fetch, &holes, floor.max(left_at))?;
+        || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, untold_from)?;
     holes.retain(|hole| {
         let is_covered = hole
             .id

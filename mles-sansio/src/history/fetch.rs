@@ -47,7 +47,7 @@ pub struct Fetch {
     pub start: u64,
     /// Messages before this time have expired. They count as missing, even if the archive has them.
     pub expired_before: u64,
-    /// The highest id that the client has of each server.
+    /// The highest id that the client has of each server. For a survey, the ids just before the window.
     pub since: Vec<EntryId>,
     /// Raises `start` to the time of this newest message. It is at least 1.
     pub last: Option<u64>,
@@ -167,6 +167,8 @@ pub struct Survey {
     pub oldest: Option<u64>,
     /// The newest message of each origin, even if it has expired.
     pub newest: Vec<Loss>,
+    /// The newest message up to each id of the request's `since`.
+    pub(crate) before_window: Vec<Loss>,
 }
 
 impl Fetched {

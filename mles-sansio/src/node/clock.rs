@@ -59,7 +59,7 @@ impl Node {
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        // Before this run, a corrected date has to follow only the right dates of its own origin.
+        // A date that moves before this run has to follow only the right dates of its own origin.
         let misdated = before_run.map(|_| cx.channels.origins_after(latest_right));
         let precedes = |origin: NodeId, date: u64| {
             date <= latest_right && misdated.as_ref().is_none_or(|it| it.contains(&origin))

@@ -148,7 +148,7 @@ impl Sessions {
     }
 
     /// Sends a batch. An answer that comes too late is ignored.
-    pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, fetched: Fetched) {
+    pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, mut fetched: Fetched) {
         self.catch_ups.forget_orphan(cx, conn);
         let Some(session) = self.session(conn) else {
             return;
@@ -160,6 +160,9 @@ impl Sessions {
             return;
         };
         let (account, losses, is_small) = (Account::of(session), losses.clone(), *is_small);
+        if let Some((catch_up, channel)) = session.catch_up().zip(cx.channels.get(session.group)) {
+            catch_up.add_window_payloads(channel, &mut fetched);
+        }
         if is_small && fetched.cost() > SMALL_BATCH {
             self.wait_for_room(cx, account, conn);
             return;
@@ -230,7 +233,6 @@ impl Sessions {
         }
         let mut frames = Vec::new();
         let channel = cx.channels.get(session.group)?;
-        catch_up.add_window_payloads(channel, &mut fetched);
         let passes_loss = catch_up.add_older_window(channel, &mut fetched);
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);

@@ -26,7 +26,7 @@ pub(crate) fn open(
     let opened = Database::open(path, patience, machine).and_then(|database| {
         // Only a running server has no patience. Its clients and peers must learn of a loss before any later message.
         if patience.is_zero() {
-            let time = read_time(&database)?; // This also finds damage, which is such a loss.
+            let time = read_time(&database)?; // Damage counts as a loss, and this read finds it.
             restore(time.into());
             database.read_losses(restore)?;
             database.read(Order::Dated, restore)?;

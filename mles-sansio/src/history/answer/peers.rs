@@ -2,29 +2,33 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{EntryId, Name};
+use crate::api::EntryId;
 use crate::history::lookup::Lookup;
 use crate::history::{Fetch, Hole, HoleKind, Loss, Position, Rows, Survey};
 
-pub(super) fn survey<R: Rows>(rows: &R, channel: &Name) -> Result<Survey, R::Error> {
+pub(super) fn survey<R: Rows>(rows: &R, fetch: &Fetch) -> Result<Survey, R::Error> {
+    let mut before_window = Vec::new();
+    for &id in &fetch.since {
+        before_window.extend(rows.at_or_before(id)?);
+    }
     let expired = rows
         .holes()?
         .into_iter()
         .filter(|hole| hole.kind == HoleKind::Expired);
     let expired = expired.filter_map(|hole| Some(Position::new(hole.ts, hole.id?)));
-    let mut newest = Vec::new();
-    for Position { ts, id } in rows.last_of_each_server()?.into_iter().chain(expired) {
-        newest.push(Loss::new(
-            channel.clone(),
-            rows.origin(id.server)?,
-            id.number,
-            ts,
-        ));
-    }
+    let to_loss = |Position { ts, id }| {
+        let origin = rows.origin(id.server)?;
+        Ok(Loss::new(fetch.channel.clone(), origin, id.number, ts))
+    };
+    let newest = rows.last_of_each_server()?.into_iter().chain(expired);
     Ok(Survey {
         created: rows.created()?,
         oldest: rows.oldest_from(0)?.map(|oldest| oldest.ts),
-        newest,
+        newest: newest.map(to_loss).collect::<Result<_, _>>()?,
+        before_window: before_window
+            .into_iter()
+            .map(to_loss)
+            .collect::<Result<_, _>>()?,
     })
 }
 

@@ -38,6 +38,7 @@ impl Links {
                 let deadline = cx.now.mono + SURVEY_TIMEOUT;
                 let mut fetch = Fetch::with_purpose(Purpose::Survey(group), channel.name.clone());
                 fetch.start = NUMBER_MAX - 1; // A runtime without surveys returns no messages.
+                fetch.since = channel.numbers_before_window();
                 // V5.6: the peer will not send what the archive has, so the archive must supply the window.
                 if channel.needs_refill(&cx.config) {
                     fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::history::{Archived, Copies, Merge};
+use mles_sansio::history::{Copies, HoleKind, Merge};
 use mles_sansio::{Name, NodeId};
 
 use super::{Database, Trouble, deletions};
 use crate::history::archive::Omissions;
-use crate::history::queue::Changes;
 
 impl Database {
     /// `None` if the file has no archive.
@@ -16,7 +15,7 @@ impl Database {
             return Ok(None);
         };
         let merge = archive.merge(&self.connection, copies)?;
-        deletions::record_losses(&self.connection, &newest_copies(&merge))?;
+        deletions::record_losses(&self.connection, &skipped_by(&merge))?;
         let expired = archive.keep_up(&self.connection, 2 * merge.messages.len() + 1)?;
         deletions::remove_expired(&self.connection, &expired)?;
         Ok(Some(merge))
@@ -30,15 +29,21 @@ impl Database {
     }
 }
 
-/// The newest copy of each origin. The window's table lacks the copies, and the next run must know that (V9.8).
-fn newest_copies(merge: &Merge) -> BTreeMap<(Name, NodeId), (u64, u64)> {
-    let mut changes = Changes::default();
-    for Archived { record, .. } in &merge.messages {
-        changes.add_loss(
-            merge.channel.clone(),
-            record.origin,
-            (record.seq, record.ts),
-        );
-    }
-    changes.losses
+/// The expired messages before the copies. After a restart, the window gets the copies, and must know what it lacks.
+fn skipped_by(merge: &Merge) -> BTreeMap<(Name, NodeId), (u64, u64)> {
+    let expired = merge
+        .holes
+        .iter()
+        .filter(|(kind, _)| *kind == HoleKind::Expired);
+    let losses = expired.filter_map(|(_, end)| {
+        let copy = merge
+            .messages
+            .iter()
+            .find(|copy| copy.record.id().server == end.id.server)?;
+        Some((
+            (merge.channel.clone(), copy.record.origin),
+            (end.id.number, end.ts),
+        ))
+    });
+    losses.collect()
 }

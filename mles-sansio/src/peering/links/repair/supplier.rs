@@ -65,6 +65,7 @@ impl Supplier {
         self.state = match asked {
             Request::Names(after) => {
                 // V9.3: a comparison of all channels replaces the offers, but omits a channel without messages.
+                // That channel's later messages need a new offer.
                 if after.is_empty() {
                     self.offered.clear();
                 }

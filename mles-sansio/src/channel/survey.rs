@@ -43,13 +43,11 @@ impl SurveyState {
 }
 
 impl Channel {
-    /// The id before the first known number of each origin without a loss. Repair may have given an earlier run such
-    /// messages, and the stored window does not show that (V9.8).
+    /// The id before the first known number of each origin. Repair may have given an earlier run older messages, and
+    /// the stored window does not show that (V9.8).
     pub(crate) fn numbers_before_window(&self) -> Vec<EntryId> {
-        let has_loss = |origin| self.history.losses.own().any(|mark| mark.origin == origin);
         let firsts = self.versions.firsts();
-        let firsts = firsts.filter(|(origin, first)| *first > 1 && !has_loss(*origin));
-        Vec::from_iter(firsts.map(|(origin, first)| EntryId::new(origin, first - 1)))
+        Vec::from_iter(firsts.map(|(origin, first)| EntryId::new(origin, first.saturating_sub(1))))
     }
 
     /// Counts the archived messages as accepted. Those that the window lacks become its losses.

@@ -23,13 +23,13 @@ pub fn answer<R: Rows>(rows: &R, fetch: &Fetch, end: Progress) -> Result<Fetched
         fetched.repair = super::repair::answer(rows, fetch, query)?.map(Into::into);
         return Ok(fetched);
     }
-    if fetch.is_survey() {
-        fetched.survey = Some(peers::survey(rows, fetch)?);
-    }
     if fetch.is_refill() || fetch.is_survey() {
         fetched.messages = newest(rows, fetch)?;
     } else {
         catch_up(rows, fetch, &mut fetched)?;
+    }
+    if fetch.is_survey() {
+        fetched.survey = Some(peers::survey(rows, fetch, &fetched.messages)?);
     }
     Ok(fetched)
 }

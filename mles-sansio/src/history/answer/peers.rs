@@ -1,15 +1,26 @@
 //! What the node needs to know of the archive to exchange archived messages with a peer (spec: V5.6, V5.7).
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::api::EntryId;
 use crate::history::lookup::Lookup;
-use crate::history::{Fetch, Hole, HoleKind, Loss, Position, Rows, Survey};
+use crate::history::{Archived, Fetch, Hole, HoleKind, Loss, Position, Rows, Survey};
 
-pub(super) fn survey<R: Rows>(rows: &R, fetch: &Fetch) -> Result<Survey, R::Error> {
+/// `refill` contains the messages that the same answer adds to the window.
+pub(super) fn survey<R: Rows>(
+    rows: &R,
+    fetch: &Fetch,
+    refill: &[Archived],
+) -> Result<Survey, R::Error> {
+    let mut limits = BTreeMap::from_iter(fetch.since.iter().map(|id| (id.server, id.number)));
+    for EntryId { server, number } in refill.iter().map(|message| message.record.id()) {
+        let limit = limits.entry(server).or_insert(number);
+        *limit = number.saturating_sub(1).min(*limit);
+    }
     let mut before_window = Vec::new();
-    for &id in &fetch.since {
-        before_window.extend(rows.at_or_before(id)?);
+    for (server, number) in limits {
+        before_window.extend(rows.at_or_before(EntryId { server, number })?);
     }
     let expired = rows
         .holes()?
@@ -138,7 +149,7 @@ mod tests {
     /// V5.6
     #[test]
     fn a_survey_includes_expired_origins() {
-        let Ok(survey) = survey(&rows(&[2, 3, 7]), &"room".into());
+        let Ok(survey) = survey(&rows(&[2, 3, 7]), &Fetch::new("room".into()), &[]);
         assert_eq!(
             Vec::from_iter(survey.newest.iter().map(Loss::id)),
             [id(2, 7), id(1, 4)]

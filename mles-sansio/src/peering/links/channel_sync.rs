@@ -209,7 +209,11 @@ impl ChannelSync {
     /// The highest id that the other end has of each origin.
     pub(crate) fn peer_ids(&self) -> Vec<EntryId> {
         let versions = self.peer_versions.iter();
-        versions.map(|(it, seq)| EntryId::new(*it, *seq)).collect()
+        let mut ids = Vec::from_iter(versions.map(|(it, seq)| EntryId::new(*it, *seq)));
+        // After a salvage, an origin can appear with both its padded and its full id.
+        ids.sort_unstable_by_key(|id| (id.server, core::cmp::Reverse(id.number)));
+        ids.dedup_by_key(|id| id.server);
+        ids
     }
 
     /// Whether a noted loss is one that the other end wants from the archive (V5.7).

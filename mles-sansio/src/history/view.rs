@@ -216,7 +216,9 @@ impl<A: Queries> View<A> {
                 examined += 1;
                 let is_last = is_earlier || examined == REPEATED_MAX;
                 let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);
-                if is_earlier || overlaps || is_last && self.window.has_peers {
+                // A wrong clock can have put `latest` after later messages of the same server.
+                let is_later = record.id().server == id.server && record.seq > id.number;
+                if is_earlier || is_later || overlaps || is_last && self.window.has_peers {
                     time = record.ts;
                 }
                 match is_last {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::{Joiner, Session};
-use crate::api::{Name, NodeId, Record};
+use crate::api::{EntryId, Name, NodeId, Record};
 use crate::channel::{Channel, Position};
 use crate::context::Context;
 use crate::wire::envelope::Since;
@@ -58,8 +58,15 @@ pub(super) fn replay_start(
     let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
     let deleted = since.into_iter().flat_map(Since::iter).filter_map(|id| {
         let deletion = cx.deletions.find(&channel.name, id)?;
-        let is_dated = deletion.range.high == id.number && !cx.is_in_future(deletion.newest);
-        is_dated.then_some((deletion.newest, NodeId(0), 0))
+        // Only the last message of a range has a known date. One of this run is not older than the run.
+        let date = match deletion.range.high == id.number {
+            true => deletion.newest,
+            false if id.server == EntryId::new(cx.node_id, 0).server => {
+                deletion.newest.min(cx.wall_clock.started)
+            }
+            false => return None,
+        };
+        (!cx.is_in_future(date)).then_some((date, NodeId(0), 0))
     });
     covered
         .map(|it| it.order())

@@ -167,7 +167,7 @@ pub struct Survey {
     pub oldest: Option<u64>,
     /// The newest message of each origin, even if it has expired.
     pub newest: Vec<Loss>,
-    /// The newest message of each origin that precedes both the window and its refill.
+    /// The newest archived or missed message of each origin that precedes both the window and its refill.
     pub(crate) before_window: Vec<Loss>,
 }
 

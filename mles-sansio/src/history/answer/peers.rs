@@ -18,20 +18,26 @@ pub(super) fn survey<R: Rows>(
         let limit = limits.entry(server).or_insert(number);
         *limit = number.saturating_sub(1).min(*limit);
     }
+    let holes = rows.holes()?;
+    let ends = |kind: HoleKind| {
+        let holes = holes.iter().filter(move |hole| hole.kind == kind);
+        holes.filter_map(|hole| Some(Position::new(hole.ts, hole.id?)))
+    };
     let mut before_window = Vec::new();
     for (server, number) in limits {
-        before_window.extend(rows.at_or_before(EntryId { server, number })?);
+        let missed =
+            ends(HoleKind::Missed).filter(|end| end.id.server == server && end.id.number <= number);
+        let archived = rows.at_or_before(EntryId { server, number })?;
+        before_window.extend(missed.chain(archived).max_by_key(|it| it.id));
     }
-    let expired = rows
-        .holes()?
-        .into_iter()
-        .filter(|hole| hole.kind == HoleKind::Expired);
-    let expired = expired.filter_map(|hole| Some(Position::new(hole.ts, hole.id?)));
     let to_loss = |Position { ts, id }| {
         let origin = rows.origin(id.server)?;
         Ok(Loss::new(fetch.channel.clone(), origin, id.number, ts))
     };
-    let newest = rows.last_of_each_server()?.into_iter().chain(expired);
+    let newest = rows
+        .last_of_each_server()?
+        .into_iter()
+        .chain(ends(HoleKind::Expired));
     Ok(Survey {
         created: rows.created()?,
         oldest: rows.oldest_from(0)?.map(|oldest| oldest.ts),
@@ -155,6 +161,19 @@ mod tests {
             [id(2, 7), id(1, 4)]
         );
         assert_eq!(survey.oldest, Some(102));
+    }
+
+    /// V5.3
+    #[test]
+    fn a_survey_finds_the_message_or_hole_before_the_window() {
+        for (limit, expected) in [(1, None), (4, Some(3)), (6, Some(5))] {
+            let fetch = Fetch {
+                since: [id(2, limit)].into(),
+                ..Fetch::new("room".into())
+            };
+            let Ok(survey) = survey(&rows(&[2, 3, 7]), &fetch, &[]);
+            assert_eq!(survey.before_window.first().map(|loss| loss.seq), expected);
+        }
     }
 
     /// V5.7

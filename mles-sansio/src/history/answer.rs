@@ -78,6 +78,15 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         let is_untold = hole
             .id
             .is_some_and(|id| fetch.untold.iter().any(|loss| loss.server == id.server));
+        // Such a client would also have the older messages that follow the hole.
+        let follows = |head: &Position| {
+            hole.id
+                .is_some_and(|id| id.server == head.id.server && id < head.id)
+        };
+        let is_untold = is_untold
+            || heads
+                .iter()
+                .any(|Reverse(head)| head.ts < left_at && follows(head));
         !is_covered && !is_stubbed && hole.ts >= start && (hole.found >= left_at || is_untold)
     });
     fetched.start = start;

@@ -133,7 +133,7 @@ impl Ledger<'_> {
         self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
     }
 
-    pub(super) fn has_wrong_clock(&self) -> bool {
+    pub(crate) fn has_wrong_clock(&self) -> bool {
         self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
     }
 

@@ -71,8 +71,9 @@ impl Channel {
                     .record(mark.origin, mark.seq, mark.ts, origins); // V5.6
             }
         }
-        for loss in &survey.before_window {
-            if deletions.find(&self.name, loss.id()).is_none() {
+        for loss in &survey.outside_window {
+            let is_held = self.history.iter().any(|record| record.id() == loss.id());
+            if !is_held && deletions.find(&self.name, loss.id()).is_none() {
                 self.history.losses.record(Mark::of(loss, Noticed::Earlier));
             }
         }

@@ -167,8 +167,8 @@ pub struct Survey {
     pub oldest: Option<u64>,
     /// The newest message of each origin, even if it has expired.
     pub newest: Vec<Loss>,
-    /// The newest archived or missed message of each origin that precedes both the window and its refill.
-    pub(crate) before_window: Vec<Loss>,
+    /// For each origin of the window and its refill: the newest hole, or a newer message that precedes both.
+    pub(crate) outside_window: Vec<Loss>,
 }
 
 impl Fetched {

@@ -23,12 +23,11 @@ pub(super) fn survey<R: Rows>(
         let holes = holes.iter().filter(move |hole| hole.kind == kind);
         holes.filter_map(|hole| Some(Position::new(hole.ts, hole.id?)))
     };
-    let mut before_window = Vec::new();
+    let mut outside_window = Vec::new();
     for (server, number) in limits {
-        let missed =
-            ends(HoleKind::Missed).filter(|end| end.id.server == server && end.id.number <= number);
+        let missed = ends(HoleKind::Missed).filter(|end| end.id.server == server);
         let archived = rows.at_or_before(EntryId { server, number })?;
-        before_window.extend(missed.chain(archived).max_by_key(|it| it.id));
+        outside_window.extend(missed.chain(archived).max_by_key(|it| it.id));
     }
     let to_loss = |Position { ts, id }| {
         let origin = rows.origin(id.server)?;
@@ -42,7 +41,7 @@ pub(super) fn survey<R: Rows>(
         created: rows.created()?,
         oldest: rows.oldest_from(0)?.map(|oldest| oldest.ts),
         newest: newest.map(to_loss).collect::<Result<_, _>>()?,
-        before_window: before_window
+        outside_window: outside_window
             .into_iter()
             .map(to_loss)
             .collect::<Result<_, _>>()?,
@@ -165,14 +164,14 @@ mod tests {
 
     /// V5.3
     #[test]
-    fn a_survey_finds_the_message_or_hole_before_the_window() {
-        for (limit, expected) in [(1, None), (4, Some(3)), (6, Some(5))] {
+    fn a_survey_finds_the_newest_message_or_hole_outside_the_window() {
+        for (limit, expected) in [(1, 5), (4, 5), (7, 7)] {
             let fetch = Fetch {
                 since: [id(2, limit)].into(),
                 ..Fetch::new("room".into())
             };
             let Ok(survey) = survey(&rows(&[2, 3, 7]), &fetch, &[]);
-            assert_eq!(survey.before_window.first().map(|loss| loss.seq), expected);
+            assert_eq!(survey.outside_window[0].seq, expected);
         }
     }
 

@@ -8,8 +8,8 @@ use core::hash::{Hash, Hasher};
 
 use super::{Channel, Mark, Noticed};
 use crate::api::{EntryId, Instant, NodeId};
-use crate::history::Survey;
 use crate::history::log::DeletionLog;
+use crate::history::{Position, Survey};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum SurveyState {
@@ -71,10 +71,15 @@ impl Channel {
                     .record(mark.origin, mark.seq, mark.ts, origins); // V5.6
             }
         }
-        for loss in &survey.outside_window {
-            let is_held = self.history.iter().any(|record| record.id() == loss.id());
-            if !is_held && deletions.find(&self.name, loss.id()).is_none() {
-                self.history.losses.record(Mark::of(loss, Noticed::Earlier));
+        for &Position { ts, id } in &survey.outside_window {
+            let is_held = self.history.iter().any(|record| record.id() == id);
+            if !is_held && deletions.find(&self.name, id).is_none() {
+                self.history.losses.record(Mark {
+                    origin: self.origin_of(own, id.server),
+                    seq: id.number,
+                    ts,
+                    noticed: Noticed::Earlier,
+                });
             }
         }
         self.survey = SurveyState::Done {

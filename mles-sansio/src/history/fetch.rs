@@ -168,7 +168,7 @@ pub struct Survey {
     /// The newest message of each origin, even if it has expired.
     pub newest: Vec<Loss>,
     /// For each origin of the window and its refill: the newest hole, or a newer message that precedes both.
-    pub(crate) outside_window: Vec<Loss>,
+    pub(crate) outside_window: Vec<super::Position>,
 }
 
 impl Fetched {

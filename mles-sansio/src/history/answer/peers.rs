@@ -41,10 +41,7 @@ pub(super) fn survey<R: Rows>(
         created: rows.created()?,
         oldest: rows.oldest_from(0)?.map(|oldest| oldest.ts),
         newest: newest.map(to_loss).collect::<Result<_, _>>()?,
-        outside_window: outside_window
-            .into_iter()
-            .map(to_loss)
-            .collect::<Result<_, _>>()?,
+        outside_window,
     })
 }
 
@@ -171,7 +168,7 @@ mod tests {
                 ..Fetch::new("room".into())
             };
             let Ok(survey) = survey(&rows(&[2, 3, 7]), &fetch, &[]);
-            assert_eq!(survey.outside_window[0].seq, expected);
+            assert_eq!(survey.outside_window[0].id.number, expected);
         }
     }
 

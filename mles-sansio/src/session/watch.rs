@@ -1,6 +1,5 @@
 //! Watchers: members that only read, are not announced and take no uid (spec: Q4).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -59,11 +58,13 @@ pub(super) fn replay_start(
     let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
     let deleted = since.into_iter().flat_map(Since::iter).filter_map(|id| {
         let deletion = cx.deletions.find(&channel.name, id)?;
-        // Only the last message of a range has a known date.
+        // Only the last message of a range has a known date. One of this run is not older than the run.
         let date = match deletion.range.high == id.number {
             true => deletion.newest,
-            false if cx.config.peering.takes_peers() || !channel.links.is_empty() => return None,
-            false => end_of_earlier_runs(cx, channel, id.server, deletion.newest),
+            false if id.server == EntryId::new(cx.node_id, 0).server => {
+                deletion.newest.min(cx.wall_clock.started)
+            }
+            false => return None,
         };
         (!cx.is_in_future(date)).then_some((date, NodeId(0), 0))
     });
@@ -73,19 +74,4 @@ pub(super) fn replay_start(
         .chain(deleted)
         .chain(too_old)
         .max() // Q4.2
-}
-
-/// Without peers, a watcher has passed the entries of other runs up to `latest`. The exception is a later run, which
-/// overlaps with the run `server` in a rolling update.
-fn end_of_earlier_runs(cx: &Context, channel: &Channel, server: u64, latest: u64) -> u64 {
-    let newer = channel.known_entries().filter(|record| record.ts > latest);
-    let mut later_runs = BTreeSet::from_iter(newer.map(|record| record.id().server));
-    later_runs.insert(EntryId::new(cx.node_id, 0).server);
-    let is_due =
-        |record: &&Record| record.id().server == server || later_runs.contains(&record.id().server);
-    channel
-        .known_entries()
-        .filter(is_due)
-        .map(|record| record.ts)
-        .fold(latest, u64::min)
 }

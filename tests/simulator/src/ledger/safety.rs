@@ -92,6 +92,13 @@ impl Ledger<'_> {
                     {
                         true
                     }
+                    // Exception 6
+                    Some(connected_at)
+                        if connected_at != delivery.connected_at
+                            && self.follows_erased_message(reader, delivery) =>
+                    {
+                        true
+                    }
                     // Exception 3
                     Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
                     // Exception 2: a full backlog has lost the first copy, so its sender has sent it again.
@@ -177,6 +184,23 @@ impl Ledger<'_> {
             && limits.channel_bytes < self.bytes as u64
             && self.messages.iter().any(is_large)
             && reader.gaps.iter().any(is_at_resume)
+    }
+
+    /// Whether a poller has resumed after a restart with the id of an erased message, on a channel without an archive.
+    fn follows_erased_message(&self, reader: &Reader, delivery: &Delivery) -> bool {
+        let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
+        let mut earlier = reader.deliveries.iter();
+        let last = earlier.rfind(|other| other.connected_at < delivery.connected_at);
+        reader.setup.kind == Kind::Poller
+            && matches!(keep, "" | "latest")
+            && last.is_some_and(|last| {
+                let mut steps = self.steps.iter();
+                self.messages[last.message].may_be_deleted
+                    && steps.any(|step| {
+                        step.action == Action::Restart
+                            && (last.at..delivery.connected_at).contains(&step.at)
+                    })
+            })
     }
 
     fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {

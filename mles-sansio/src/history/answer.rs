@@ -78,15 +78,12 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         let is_untold = hole
             .id
             .is_some_and(|id| fetch.untold.iter().any(|loss| loss.server == id.server));
-        // Such a client would also have the older messages that follow the hole.
-        let follows = |head: &Position| {
-            hole.id
-                .is_some_and(|id| id.server == head.id.server && id < head.id)
-        };
+        // Such a client would also have all older messages of the hole's server.
+        let is_of_server = |head: &Position| hole.id.is_some_and(|id| id.server == head.id.server);
         let is_untold = is_untold
             || heads
                 .iter()
-                .any(|Reverse(head)| head.ts < left_at && follows(head));
+                .any(|Reverse(head)| head.ts < left_at && is_of_server(head));
         !is_covered && !is_stubbed && hole.ts >= start && (hole.found >= left_at || is_untold)
     });
     fetched.start = start;

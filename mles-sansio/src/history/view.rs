@@ -213,11 +213,11 @@ impl<A: Queries> View<A> {
             Position::before_time(latest),
             &mut |Archived { record, .. }| {
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
-                examined += 1;
-                let is_last = is_earlier || examined == REPEATED_MAX;
-                let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);
                 // A wrong clock can have put `latest` after later messages of the same server.
                 let is_later = record.id().server == id.server && record.seq > id.number;
+                examined += usize::from(!is_later);
+                let is_last = is_earlier || examined == REPEATED_MAX;
+                let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);
                 if is_earlier || is_later || overlaps || is_last && self.window.has_peers {
                     time = record.ts;
                 }

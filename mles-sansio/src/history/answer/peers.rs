@@ -27,7 +27,7 @@ pub(super) fn survey<R: Rows>(
     for (server, number) in limits {
         let missed = ends(HoleKind::Missed).filter(|end| end.id.server == server);
         let archived = rows.at_or_before(EntryId { server, number })?;
-        outside_window.extend(missed.chain(archived).max_by_key(|it| it.id));
+        outside_window.extend(missed.max_by_key(|end| end.id).into_iter().chain(archived));
     }
     let to_loss = |Position { ts, id }| {
         let origin = rows.origin(id.server)?;
@@ -161,14 +161,18 @@ mod tests {
 
     /// V5.3
     #[test]
-    fn a_survey_finds_the_newest_message_or_hole_outside_the_window() {
-        for (limit, expected) in [(1, 5), (4, 5), (7, 7)] {
+    fn a_survey_finds_the_newest_hole_and_message_outside_the_window() {
+        for (limit, expected) in [(1, &[5][..]), (4, &[5, 3]), (7, &[5, 7])] {
             let fetch = Fetch {
                 since: [id(2, limit)].into(),
                 ..Fetch::new("room".into())
             };
             let Ok(survey) = survey(&rows(&[2, 3, 7]), &fetch, &[]);
-            assert_eq!(survey.outside_window[0].id.number, expected);
+            let numbers = survey
+                .outside_window
+                .iter()
+                .map(|position| position.id.number);
+            assert_eq!(Vec::from_iter(numbers), expected);
         }
     }
 

@@ -285,11 +285,13 @@ fn set_peer_versions(
 ) {
     let (own, most) = (cx.node_id, cx.config.peering.origins + 1);
     let wants_archive = sync.peer_start.is_some();
+    let has_archive = cx.local_retention(id).is_some_and(|it| it.keeps_older());
     cx.channels.update(id, |channel| {
+        let may_learn = wants_archive || has_archive && !channel.survey.is_done();
         // The history has no entries of an origin that the channel does not know, but an archive that
         // is not surveyed yet may have some.
         let known = |(origin, _): &&(NodeId, u64)| {
-            wants_archive || *origin == own || channel.versions.highest(*origin).is_some()
+            may_learn || *origin == own || channel.versions.highest(*origin).is_some()
         };
         sync.reset_peer_versions(have.iter().filter(known).take(most).copied());
         // If the other end knows a higher sequence number of this node, numbering continues above it.

@@ -84,7 +84,9 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
             || heads
                 .iter()
                 .any(|Reverse(head)| head.ts < left_at && is_of_server(head));
-        !is_covered && !is_stubbed && hole.ts >= start && (hole.found >= left_at || is_untold)
+        // A correction can date the discovery of a hole before the hole, if a peer's clock is slightly ahead.
+        let is_new = hole.found.max(hole.ts) >= left_at;
+        !is_covered && !is_stubbed && hole.ts >= start && (is_new || is_untold)
     });
     fetched.start = start;
     fetched.found = holes.iter().map(|hole| hole.found).max();

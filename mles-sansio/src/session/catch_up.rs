@@ -47,6 +47,8 @@ pub(super) struct CatchUp {
     has_gap: bool,
     /// Whether further messages have gone missing since it was told.
     has_new_gap: bool,
+    /// Whether any batch has had a hole. A later batch does not show the holes of servers that it has passed.
+    has_hole: bool,
     /// When the archive recorded the latest hole that the client was told of.
     told_of: Option<u64>,
     /// When the archive last made progress.
@@ -95,6 +97,7 @@ impl Sessions {
             outlook: Some(outlook),
             has_gap: false,
             has_new_gap: false,
+            has_hole: false,
             told_of: None,
             last_receipt: None,
             progress_at: cx.now.mono,
@@ -251,6 +254,7 @@ impl Sessions {
         if core::mem::take(&mut catch_up.has_new_gap) {
             catch_up.report_gap(session, &mut frames); // V2.4
         }
+        catch_up.has_hole |= fetched.has_hole;
         catch_up.told_of = catch_up.told_of.max(fetched.found);
         for message in &fetched.messages {
             catch_up.add(cx, session, message, &mut frames);
@@ -290,7 +294,7 @@ impl Sessions {
                 return Some(());
             }
             // V2.4
-            if (fetched.has_hole || !is_complete) && !catch_up.has_gap {
+            if (catch_up.has_hole || !is_complete) && !catch_up.has_gap {
                 catch_up.report_gap(session, &mut frames);
             }
             // The numbers that `since` covers replace the limit of a watcher.

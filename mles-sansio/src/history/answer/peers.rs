@@ -27,7 +27,7 @@ pub(super) fn survey<R: Rows>(
     for (server, number) in limits {
         let missed = ends(HoleKind::Missed).filter(|end| end.id.server == server);
         let archived = rows.at_or_before(EntryId { server, number })?;
-        outside_window.extend(missed.max_by_key(|end| end.id).into_iter().chain(archived));
+        outside_window.extend(missed.chain(archived));
     }
     let to_loss = |Position { ts, id }| {
         let origin = rows.origin(id.server)?;
@@ -161,7 +161,7 @@ mod tests {
 
     /// V5.3
     #[test]
-    fn a_survey_finds_the_newest_hole_and_message_outside_the_window() {
+    fn a_survey_finds_the_holes_and_the_newest_message_outside_the_window() {
         for (limit, expected) in [(1, &[5][..]), (4, &[5, 3]), (7, &[5, 7])] {
             let fetch = Fetch {
                 since: [id(2, limit)].into(),

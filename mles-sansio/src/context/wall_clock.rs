@@ -15,6 +15,8 @@ pub(crate) struct WallClock {
     jumped_at: Option<Instant>,
     /// The date at the first event.
     pub(crate) started: u64,
+    /// The earliest date that the wall clock has shown.
+    pub(crate) earliest: u64,
 }
 
 impl WallClock {
@@ -22,12 +24,13 @@ impl WallClock {
     pub(crate) fn observe(&mut self, now: Now) {
         self.latest = self.latest.max(now.unix);
         if let Some(last) = self.last_event.replace(now) {
+            self.earliest = self.earliest.min(now.unix);
             let expected = last.unix.saturating_add(now.mono.micros_since(last.mono));
             if now.unix.saturating_sub(expected) >= JUMP {
                 self.jumped_at = Some(last.mono);
             }
         } else {
-            self.started = now.unix;
+            (self.started, self.earliest) = (now.unix, now.unix);
         }
     }
 

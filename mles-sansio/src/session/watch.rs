@@ -62,7 +62,7 @@ pub(super) fn replay_start(
         let date = match deletion.range.high == id.number {
             true => deletion.newest,
             false if id.server == EntryId::new(cx.node_id, 0).server => {
-                deletion.newest.min(cx.wall_clock.started)
+                deletion.newest.min(cx.wall_clock.earliest)
             }
             false => return None,
         };

@@ -272,7 +272,9 @@ pub mod history;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::api::parse_stored_sent;
-    pub use crate::history::view::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
+    pub use crate::history::view::{
+        Coverage, Found, Page, PageRequest, Queries, Resumption, View, Visitor,
+    };
     pub use crate::wire::query::{compose_query, described_name};
     pub use crate::wire::repair_frame::fuzz as fuzz_repair_frame;
 }

@@ -95,6 +95,11 @@ impl Reader {
         }
     }
 
+    /// Marks the next message as one that follows a gap.
+    pub fn report_gap(&mut self) {
+        self.has_gap = true;
+    }
+
     /// The output for frames, which writes lines to `socket`.
     pub(crate) fn sink<'a>(&'a mut self, socket: &'a mut impl FrameSink) -> impl FrameSink {
         LineSink(self, socket)

@@ -134,6 +134,15 @@ pub enum Coverage {
     Remote,
 }
 
+/// Where a watcher resumes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Resumption {
+    /// The `start` of its replay, if the archive knows its place.
+    pub start: Option<u64>,
+    /// Whether it may lack messages before `start`.
+    pub has_gap: bool,
+}
+
 /// A channel as one caller sees it.
 #[derive(Debug)]
 pub struct View<A> {
@@ -173,11 +182,11 @@ impl<A: Queries> View<A> {
         self.window.deleted_times.get(index).copied()
     }
 
-    /// The `start` for a watcher that resumes after these ids. An unknown id selects the window (V6.3).
-    pub fn start_after(&self, since: &[EntryId]) -> Result<Option<u64>, A::Error> {
-        let mut start = None;
+    /// Where a watcher resumes after these ids. An unknown id selects the window (V6.3).
+    pub fn resume_after(&self, since: &[EntryId]) -> Result<Resumption, A::Error> {
+        let mut latest = Resumption::default();
         for &id in since {
-            start = start.max(match self.find(id)? {
+            let place = match self.find(id)? {
                 // The time is that of a later message in the same range.
                 Found::Gone { ts }
                     if self
@@ -188,16 +197,22 @@ impl<A: Queries> View<A> {
                         .ts()
                         .is_some_and(|next| next <= ts) =>
                 {
-                    Some(self.time_before(id, ts)?)
+                    self.resume_in_range(id, ts)?
                 }
-                found @ (Found::Message(_) | Found::Gone { .. } | Found::Unknown) => found.ts(),
-            });
+                found @ (Found::Message(_) | Found::Gone { .. } | Found::Unknown) => Resumption {
+                    start: found.ts(),
+                    has_gap: false,
+                },
+            };
+            if place.start > latest.start {
+                latest = place;
+            }
         }
-        Ok(start)
+        Ok(latest)
     }
 
-    /// A time that is not after a message which is gone. `latest` is not before the message.
-    fn time_before(&self, id: EntryId, latest: u64) -> Result<u64, A::Error> {
+    /// Where a watcher resumes after a message that is gone, and whose date is `latest` or earlier.
+    fn resume_in_range(&self, id: EntryId, latest: u64) -> Result<Resumption, A::Error> {
         // Without peers, the messages of other servers are from earlier runs, which the watcher has passed.
         let passed = if self.window.has_peers { 0 } else { latest };
         // The exception is a later run, which overlaps with the message's run in a rolling update.
@@ -208,7 +223,7 @@ impl<A: Queries> View<A> {
         let mut later_runs = BTreeSet::from_iter(newer.map(|other| other.id.server));
         later_runs.insert(self.window.own_server);
         later_runs.remove(&id.server);
-        let (mut time, mut examined) = (passed, 0);
+        let (mut time, mut examined, mut has_gap) = (passed, 0, false);
         self.scan_back(
             Position::before_time(latest),
             &mut |Archived { record, .. }| {
@@ -218,7 +233,9 @@ impl<A: Queries> View<A> {
                 examined += usize::from(!is_later);
                 let is_last = is_earlier || examined == REPEATED_MAX;
                 let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);
-                if is_earlier || is_later || overlaps || is_last && self.window.has_peers {
+                // The message may be older than all those that were examined.
+                has_gap = is_last && !is_earlier && self.window.has_peers;
+                if is_earlier || is_later || overlaps || has_gap {
                     time = record.ts;
                 }
                 match is_last {
@@ -229,7 +246,8 @@ impl<A: Queries> View<A> {
         )?;
         // The window can know of later messages that a size limit has removed from the archive.
         let later = known.filter(|other| other.id.server == id.server && other.id > id);
-        Ok(later.map(|other| other.ts).fold(time, u64::min))
+        let start = Some(later.map(|other| other.ts).fold(time, u64::min));
+        Ok(Resumption { start, has_gap })
     }
 
     /// Archived messages with the same `sent`, which a second server has accepted. The node finds those of the

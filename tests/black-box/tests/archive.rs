@@ -11,6 +11,7 @@ mod clocks;
 mod damage;
 mod erasing;
 mod failures;
+mod gaps;
 mod location;
 mod recovery;
 mod replicas;

@@ -48,6 +48,11 @@ pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(
         .or_else(|_| read(&connection, Order::Backwards, restore))
 }
 
+/// Whether [`read_only`] omits the latest messages, because it can read the file but not its log.
+pub(crate) fn omits_log(path: &Path) -> bool {
+    matches!(open_to_read(path), Err(Trouble::Passing(_))) && open_with(path, WITHOUT_LOG).is_ok()
+}
+
 /// Opens a file and its write-ahead log without changing anything.
 pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     // SQLite would not say why it can't open a file, and it would delete the log of an empty one.

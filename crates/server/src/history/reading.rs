@@ -95,12 +95,13 @@ impl History {
         })
     }
 
-    /// The header fields that let a reader of `/messages` reach the archive (V6.3).
+    /// The header fields that let a reader of `/messages` reach the archive (V6.3), and whether its replay follows a
+    /// gap that the node does not know of.
     pub(crate) fn replay_fields(
         &self,
         caller: &Caller,
         replay: Replay<'_>,
-    ) -> Result<String, ReadError> {
+    ) -> Result<(String, bool), ReadError> {
         let Replay {
             since,
             last,
@@ -108,15 +109,14 @@ impl History {
             stubs,
         } = replay;
         let keep = self.archive(&caller.channel).map(|(keep, _)| keep);
-        let is_kept = keep.is_some();
+        let (is_kept, mut has_gap) = (keep.is_some(), false);
         if keep.is_some_and(Retention::keeps_older) && !since.is_empty() {
             let reading = self.reading(caller.clone()).map_err(ReadError::Rejected)?;
-            start = start.max(
-                reading
-                    .view
-                    .start_after(since)
-                    .map_err(ReadError::Unavailable)?,
-            );
+            let place = reading.view.resume_after(since);
+            let place = place.map_err(ReadError::Unavailable)?;
+            if place.start > start {
+                (start, has_gap) = (place.start, place.has_gap);
+            }
         }
         let last = last
             .filter(|_| is_kept && since.is_empty())
@@ -125,7 +125,7 @@ impl History {
         let numbers = numbers.filter_map(|(name, number)| Some(format!(r#""{name}":{}"#, number?)));
         let notices =
             (is_kept || start.is_some() || !since.is_empty()).then(|| r#""notices":"""#.to_owned());
-        Ok(numbers.chain(notices).collect::<Vec<_>>().join(","))
+        Ok((Vec::from_iter(numbers.chain(notices)).join(","), has_gap))
     }
 }
 

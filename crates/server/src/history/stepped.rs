@@ -198,7 +198,8 @@ impl Services {
         since: &[EntryId],
         start: Option<u64>,
     ) -> Option<Frame> {
-        let fields = self
+        // No channel of a simulation is long enough for that gap.
+        let (fields, _) = self
             .history
             .replay_fields(
                 caller,

@@ -236,7 +236,7 @@ impl Channels {
             start,
             stubs,
         };
-        let fields = self.replay_fields(request, &caller, replay)?;
+        let (fields, has_gap) = self.replay_fields(request, &caller, replay)?;
         let header = header.and_then(|it| match fields.is_empty() {
             true => Some(it),
             false => with_members(&it, &fields),
@@ -248,13 +248,16 @@ impl Channels {
         }
         start_session(accepted)?;
         let head_bytes = stream_head(&for_any_origin(response), head);
-        let reader = Reader::new(
+        let mut reader = Reader::new(
             header,
             channel,
             head_bytes,
             follows,
             has_body && head.is_http11(),
         );
+        if has_gap {
+            reader.report_gap();
+        }
         Ok(Reply::Session(Box::new(reader)))
     }
 

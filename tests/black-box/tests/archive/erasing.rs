@@ -15,7 +15,7 @@ black_box::shared!(
     forget_waits_for_a_busy_server,
 );
 
-fn erase(site: &Site, server: &Server, options: &str) -> Ended {
+pub(super) fn erase(site: &Site, server: &Server, options: &str) -> Ended {
     let line = format!("erase --yes --port {} {options}", server.address().port());
     let home = server.home().path().to_str().unwrap();
     Tool::start(

@@ -26,7 +26,7 @@ impl Channels {
         request: &Request<'_, '_>,
         caller: &Caller,
         replay: Replay<'_>,
-    ) -> Result<String, Response> {
+    ) -> Result<(String, bool), Response> {
         let fields = match &self.history {
             Some(history) => history.replay_fields(caller, replay),
             None => History::default().replay_fields(caller, replay),

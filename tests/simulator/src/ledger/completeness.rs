@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Accepted, Gap, Ledger, Message, Reader, Receipt, Violation};
+use super::{Accepted, Delivery, Gap, Ledger, Message, Reader, Receipt, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
 
@@ -143,8 +143,8 @@ impl Ledger<'_> {
                 );
             }
         }
-        // With a prefix, a server without its peers cannot know all channels. After a peer has reported a loss, the
-        // server cannot know whether all of those messages have arrived.
+        // Exception 8: with a prefix, a server without its peers cannot know all channels. After a peer has reported a
+        // loss, the server cannot know whether all of those messages have arrived.
         let knows_all =
             self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
         let is_needless =
@@ -165,7 +165,7 @@ impl Ledger<'_> {
     /// Whether the limits of its window can keep a server from knowing that a reader's first gap is needless.
     fn may_be_unsure(&self, reader: &Reader, gap: &Gap) -> bool {
         let (limits, channel) = (self.setup.limits, reader.setup.channel);
-        let may_forget_channel = limits.history_bytes < 1 << 20; // V2.3
+        let may_forget_channel = limits.history_bytes < 1 << 20; // Exception 8
         let messages = self.messages.iter().filter(|it| it.channel == channel);
         let may_evict =
             messages.count() > limits.window || limits.channel_bytes < self.bytes as u64;
@@ -249,8 +249,8 @@ impl Ledger<'_> {
             .deliveries
             .first()
             .is_some_and(|first| Some(first.at) < self.audit_at);
-        let has_vague_position = (has_second_fault && reader.has_wrong_date
-            || self.may_trust_wrong_clock)
+        let has_vague_position = (has_second_fault || self.may_trust_wrong_clock)
+            && reader.has_wrong_date
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {
@@ -310,7 +310,7 @@ impl Ledger<'_> {
                 {
                     "" => false,
                     "latest" => true,
-                    _ if self.setup.limits.archive_bytes.is_some() => true,
+                    _ if self.may_have_been_displaced(reader, copy) => true,
                     "1h" => copy.at() + HOUR < began + 2 * SKEW_MAX || self.has_wrong_clock(),
                     _ => {
                         self.may_trust_wrong_clock
@@ -329,6 +329,17 @@ impl Ledger<'_> {
             }
             Kind::SendOnly | Kind::Export => false,
         }
+    }
+
+    /// A size limit removes the oldest messages that an archive has, so it leaves none that is older and came earlier.
+    fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
+        let arrival = reader.receipts(copy).map(|receipt| receipt.at).min();
+        let precedes = |shown: &Delivery| {
+            shown.date < copy.date
+                && self.arrival(shown.message, shown.server) < arrival.unwrap_or(copy.at())
+        };
+        self.setup.limits.archive_bytes.is_some()
+            && (copy.is_misdated() || !reader.deliveries.iter().any(precedes))
     }
 
     /// The places of a reader's messages from the same channel and origin, and whether each is later than this one.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accepted, Deleted, Delivery, Gap, Ledger, Message, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, seconds};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time, seconds};
 
 impl Ledger<'_> {
     pub(crate) fn judge(&self, coverage: &mut Coverage) -> Result<(), Violation> {
@@ -99,8 +99,11 @@ impl Ledger<'_> {
                     {
                         true
                     }
-                    // Exception 3
-                    Some(connected_at) => connected_at != delivery.connected_at && !is_certain,
+                    Some(connected_at) => {
+                        connected_at != delivery.connected_at
+                            && !is_certain
+                            && self.has_weak_position(reader, delivery)
+                    }
                     // Exception 2: a full backlog has lost the first copy, so its sender has sent it again.
                     None if !message.copies[0].receipts[0].is_promised
                         && self.backlog_limit() <= self.bytes =>
@@ -168,6 +171,35 @@ impl Ledger<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the id or cursor with which a reader has resumed does not show that the reader has a message.
+    fn has_weak_position(&self, reader: &Reader, delivery: &Delivery) -> bool {
+        let mut earlier = reader.deliveries.iter();
+        let Some(last) = earlier.rfind(|other| other.connected_at < delivery.connected_at) else {
+            return false;
+        };
+        let copies = |delivery: &Delivery| self.messages[delivery.message].copies.iter();
+        let mut receipts = copies(last).flat_map(|copy| &copy.receipts);
+        // Exception 1
+        let is_forgotten = receipts.any(|it| it.server == last.server && it.is_forgotten);
+        // Exception 3: one of the two messages has arrived after a newer one.
+        let arrival = |it: &Delivery| self.arrival(it.message, delivery.server);
+        let is_late = last.date <= delivery.date || arrival(last) <= arrival(delivery);
+        // Exception 4
+        let is_misdated = reader.has_wrong_date
+            || copies(last)
+                .chain(copies(delivery))
+                .any(Accepted::is_misdated);
+        is_forgotten || is_late || is_misdated
+    }
+
+    /// When a server last got a message. A copy from repair has no receipt, and can arrive at any time.
+    pub(super) fn arrival(&self, message: usize, server: usize) -> Time {
+        let copies = self.messages[message].copies.iter();
+        let receipts = copies.flat_map(|copy| &copy.receipts);
+        let times = receipts.filter(|it| it.server == server).map(|it| it.at);
+        times.max().unwrap_or(Time::MAX)
     }
 
     /// Whether a poller has resumed with a gap notice, from a window that evicts large messages before older ones.

@@ -74,6 +74,7 @@ class Fault(NamedTuple):
     clauses: str
     how: str
     code: str
+    seeds: str = SEEDS
 
     def __str__(self) -> str:
         return f"{self.clauses} {self.place} {self.how}: {self.code}"
@@ -208,7 +209,7 @@ def add_mutants(folder: Path) -> list[Fault]:
         core = "crate" if mutant["file"].startswith("mles-sansio") else "mles_sansio"
         switch = f"(if {core}::fault({number}) {{ {mutant['wrong']} }} else {{ {right} }})"
         path.write_text(text.replace(right, switch), encoding="utf-8")
-        faults.append(Fault(number, mutant["file"], kind, "is wrong", mutant["bug"]))
+        faults.append(Fault(number, mutant["file"], kind, "is wrong", mutant["bug"], mutant.get("seeds", SEEDS)))
     return faults
 
 
@@ -294,11 +295,11 @@ def search(program: Path, fault: int) -> str | None:
     return said[0] if said else f"exit status {done.returncode}"
 
 
-def simulate(program: Path, fault: int) -> str | None:
+def simulate(program: Path, fault: int, seeds: str = SEEDS) -> str | None:
     """What the simulator says of this fault; none if it names no violation."""
     with tempfile.TemporaryDirectory(dir="/dev/shm" if Path("/dev/shm").is_dir() else None) as disks:
         environment = {**os.environ, "FAULT": str(fault), "RUST_BACKTRACE": "0", "TMPDIR": disks}
-        command = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh", str(program), "--seeds", SEEDS]
+        command = ["sh", "-c", f'ulimit -t {CPU_SECONDS}; exec "$@"', "sh", str(program), "--seeds", seeds]
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     violation = r"Seed \d+ violates: [^.]*|Violated: .*|panicked at (mles-sansio|crates)\S+"
     if said := re.search(violation, done.stdout + done.stderr):
@@ -367,7 +368,10 @@ def main() -> None:
     def verdict(fault: Fault) -> str | None:
         number = fault.number
         if fault.clauses == SIMULATOR_MUTANT:
-            return simulate(simulator, number)
+            # Only the first seeds are known to pass without a fault.
+            if fault.seeds != SEEDS and simulate(simulator, 0, fault.seeds):
+                return None
+            return simulate(simulator, number, fault.seeds)
         if fault.clauses == SEARCH_MUTANT:
             # Only a violation counts, and not a search that has given up.
             said = search(searches, number)

@@ -3,6 +3,7 @@
 //! A window forgets origins when the server restarts, and when the window is evicted. Without the
 //! archive's numbers, a peer would send the messages of those origins again.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
@@ -71,9 +72,12 @@ impl Channel {
                     .record(mark.origin, mark.seq, mark.ts, origins); // V5.6
             }
         }
+        let mut lacking = BTreeSet::from_iter(survey.outside_window.iter().map(|it| it.id));
+        for record in self.history.iter() {
+            lacking.remove(&record.id());
+        }
         for &Position { ts, id } in &survey.outside_window {
-            let is_held = self.history.iter().any(|record| record.id() == id);
-            if !is_held && deletions.find(&self.name, id).is_none() {
+            if lacking.contains(&id) && deletions.find(&self.name, id).is_none() {
                 self.history.losses.record(Mark {
                     origin: self.origin_of(own, id.server),
                     seq: id.number,

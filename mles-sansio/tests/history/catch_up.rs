@@ -257,6 +257,20 @@ fn a_hole_during_a_catch_up_is_reported_before_the_next_batch() {
 }
 
 #[test]
+fn a_hole_that_only_the_first_batch_has_is_reported() {
+    // V2.4
+    let mut server = Server::kept(2);
+    server.post("m1 m2 m3 m4 m5");
+    server.hold_fetches();
+    let conn = server.join(json!({"start": 1, "sent": null}));
+    let mut first = server.read(2);
+    (first.progress, first.has_hole) = (Progress::More, true);
+    server.held = None;
+    server.deliver(first);
+    assert_eq!(server.take(conn), "m1 m2 m3 m4 m5 gap");
+}
+
+#[test]
 fn a_hole_after_an_answer_with_a_gap_is_reported_too() {
     // V2.4
     let (mut server, conn) = catching_up();

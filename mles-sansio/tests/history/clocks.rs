@@ -1,10 +1,11 @@
 //! Wrong clocks (spec: V8).
 
 use mles_sansio::Output;
-use mles_sansio::history::{Input, TrustedTime};
+use mles_sansio::history::{Deletion, IdRange, Input, TrustedTime};
 use serde_json::json;
 
 use super::harness::{A, B, HOUR, Server, record};
+use super::store::ROOM;
 use crate::common::START;
 
 const DAY: u64 = 24 * 60 * 60 * 1_000_000;
@@ -29,6 +30,24 @@ fn a_clock_that_is_behind_needs_the_operator() {
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
     assert_eq!(server.post("m2")[0].ts, server.world.now.unix);
     assert_eq!(server.window(), "m1 m2");
+}
+
+/// Q4.2
+#[test]
+fn a_watcher_in_an_erased_range_skips_nothing_after_the_clock_was_set_back() {
+    let mut server = Server::new(9);
+    server.world.now.unix -= DAY;
+    let peer = server.joined_link(A);
+    let first = server.post("m1").remove(0);
+    let mut between = record(A, 1, 0);
+    between.entry.ts = first.ts + 1;
+    server.forward(peer, &between);
+    let last = server.post("m2").remove(0);
+    let mut range = IdRange::from(first.id());
+    range.high = last.seq;
+    server.step(Input::Erase(Deletion::new(ROOM.into(), range, last.ts)));
+    let fields = json!({"since": first.id().to_string(), "watch": 9, "notices": null});
+    assert_eq!(server.replay(fields), "answer a1");
 }
 
 /// V8.3, V8.5

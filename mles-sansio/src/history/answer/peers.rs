@@ -176,6 +176,20 @@ mod tests {
         }
     }
 
+    /// V5.3
+    #[test]
+    fn a_survey_includes_a_hole_before_one_whose_last_message_has_arrived() {
+        let mut rows = rows(&[2, 3, 7]);
+        let later = Hole::new(HoleKind::Missed, Some(id(2, 7)), 107, 200);
+        rows.holes.push(later);
+        let fetch = Fetch {
+            since: [id(2, 1)].into(),
+            ..Fetch::new("room".into())
+        };
+        let Ok(survey) = survey(&rows, &fetch, &[]);
+        assert!(survey.outside_window.iter().any(|it| it.id == id(2, 5)));
+    }
+
     /// V5.7
     #[test]
     fn holes_and_messages_before_the_start_are_missing() {

@@ -283,6 +283,8 @@ pub struct Window {
     pub(crate) has_peers: bool,
     /// The server in the ids of this run.
     pub(crate) own_server: u64,
+    /// No message of this run is older.
+    pub(crate) run_start: u64,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
     /// Messages before this time have expired (V4.2).

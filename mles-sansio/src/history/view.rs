@@ -214,7 +214,11 @@ impl<A: Queries> View<A> {
     /// Where a watcher resumes after a message that is gone, and whose date is `latest` or earlier.
     fn resume_in_range(&self, id: EntryId, latest: u64) -> Result<Resumption, A::Error> {
         // Without peers, the messages of other servers are from earlier runs, which the watcher has passed.
-        let passed = if self.window.has_peers { 0 } else { latest };
+        let passed = match (self.window.has_peers, id.server == self.window.own_server) {
+            (false, _) => latest,
+            (true, true) => latest.min(self.window.run_start),
+            (true, false) => 0,
+        };
         // The exception is a later run, which overlaps with the message's run in a rolling update.
         let held = self.window.messages.iter().map(Position::of);
         let lost = self.window.losses.iter();
@@ -230,6 +234,10 @@ impl<A: Queries> View<A> {
                 let is_earlier = record.id().server == id.server && record.seq < id.number;
                 // A wrong clock can have put `latest` after later messages of the same server.
                 let is_later = record.id().server == id.server && record.seq > id.number;
+                if self.window.has_peers && record.ts < passed && record.id().server != id.server {
+                    time = time.min(passed);
+                    return ControlFlow::Break(());
+                }
                 examined += usize::from(!is_later);
                 let is_last = is_earlier || examined == REPEATED_MAX;
                 let overlaps = !self.window.has_peers && later_runs.contains(&record.id().server);

@@ -236,6 +236,7 @@ impl Node {
             skips,
             has_peers: self.cx.config.peering.takes_peers() || self.links().next().is_some(),
             own_server: EntryId::new(self.cx.node_id, 0).server,
+            run_start: self.cx.wall_clock.earliest,
             from,
             expired_before,
         })

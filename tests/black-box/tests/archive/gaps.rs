@@ -32,26 +32,38 @@ fn an_unreadable_log_causes_a_gap(binary: &Binary) {
     assert_eq!(replay[0]["gap"], true);
 }
 
-/// V6.3: with peers, any number of their messages can lie between two messages of an erased range.
+/// V6.3: any number of a peer's messages can lie between two messages of an erased range.
 fn an_erased_id_with_an_unknown_place_causes_a_gap(binary: &Binary) {
-    let site = Site::new(binary);
-    let start = || site.launch("--keep 1y --limit 4").below(&[]).start();
+    let sites = [binary; 2].map(Site::new);
+    let start = || sites[0].launch("--keep 1y").below(&[]).start();
     let server = start();
-    let mut sensor = server.join("sensor", "open.room");
+    let peer = sites[1].launch("--keep 1y").below(&[&server]).start();
+    peer.log().wait_for("linked to peer");
+    let mut sensor = peer.join("sensor", "open.room");
+    let erased = post(&server, ALICE, "open.room", "one");
+    while sensor.recv().into_text().unwrap() != "one" {}
     sensor.send_all((0..1100).map(|number| format!("text {number}")));
-    sensor.leave();
-    server.stop().assert_code(0);
-
-    let server = start();
-    let erased = ["one", "two"].map(|text| post(&server, ALICE, "open.room", text));
-    post(&server, BOB, "open.room", "three");
-    erase(&site, &server, "--channel open.room --name alice").assert_code(0);
-    let after = |id| lines(&server, BOB, &format!("open.room/messages?since={id}"));
-    let replay = after(&erased[0]);
+    until("the peer's messages", || {
+        let newest = lines(&server, BOB, "open.room/messages?last=1");
+        column(&newest, "payload") == ["text 1099"]
+    });
+    let replay = erase_and_resume(&sites[0], &server, &erased);
     assert_eq!(replay[0]["gap"], true);
     assert_eq!(replay.last().unwrap()["payload"], "three");
-    // The date of a range's last message is known.
-    let replay = after(&erased[1]);
+
+    // The peer's messages are older than the next run.
+    server.stop().assert_code(0);
+    let server = start();
+    let erased = post(&server, ALICE, "open.room", "one");
+    let replay = erase_and_resume(&sites[0], &server, &erased);
     assert_eq!(column(&replay, "payload"), ["three"]);
     assert!(replay[0]["gap"].is_null());
+}
+
+/// Erases a message of Alice together with her next one, and returns the replay after it.
+fn erase_and_resume(site: &Site, server: &Server, id: &str) -> Vec<Value> {
+    post(server, ALICE, "open.room", "two");
+    post(server, BOB, "open.room", "three");
+    erase(site, server, "--channel open.room --name alice").assert_code(0);
+    lines(server, BOB, &format!("open.room/messages?since={id}"))
 }

@@ -49,7 +49,7 @@ pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(
 }
 
 /// Whether [`read_only`] omits the latest messages, because it can read the file but not its log.
-pub(crate) fn omits_log(path: &Path) -> bool {
+pub(super) fn omits_log(path: &Path) -> bool {
     matches!(open_to_read(path), Err(Trouble::Passing(_))) && open_with(path, WITHOUT_LOG).is_ok()
 }
 

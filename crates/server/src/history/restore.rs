@@ -13,7 +13,7 @@ use mles_sansio::{Input, Notice, Now, Output, history};
 
 use crate::history::database::{Database, Trouble};
 use crate::history::location::{explain, target};
-use crate::history::read::{Order, read_only};
+use crate::history::read::{Order, omits_log, read_only};
 
 /// Opens the file for writing, after all its entries were passed to `restore`. If the file is damaged, the caller
 /// must call [`read_damaged`].
@@ -94,6 +94,16 @@ fn inaccessible(path: &Path) -> Option<String> {
         };
         is_there.then_some(why)
     })
+}
+
+/// Whether the node lacks messages of the file after [`open_first`] has failed like this.
+pub(crate) fn is_partly_read(path: &Path, trouble: &Trouble) -> bool {
+    match trouble {
+        Trouble::Damaged(_) => true,
+        // A log that is only busy is read soon (V2.6).
+        Trouble::InUse | Trouble::Passing(_) => inaccessible(path).is_some() && omits_log(path),
+        Trouble::Foreign(_) => false,
+    }
 }
 
 /// Whether the disk is one of the network. SQLite can't read there while another machine writes.

@@ -22,9 +22,8 @@ use crate::history::database::Trouble;
 use crate::history::platform::Machine;
 use crate::history::policy::Policy;
 use crate::history::queue::{Batch, Queue};
-use crate::history::read::omits_log;
 use crate::history::recorder::{Recorder, WriterHandle};
-use crate::history::restore::open_first;
+use crate::history::restore::{is_partly_read, open_first};
 use crate::inbox::Inbox;
 use crate::observe::metrics::HistoryFile;
 
@@ -84,8 +83,8 @@ impl Storage {
             missed_kept: None,
             log_limit: LOG_MAX,
         };
-        writer.care.has_unknown_loss = matches!(opened, Err(Trouble::Damaged(_)))
-            || matches!(opened, Err(Trouble::Passing(_))) && omits_log(&writer.path);
+        writer.care.has_unknown_loss =
+            matches!(&opened, Err(trouble) if is_partly_read(&writer.path, trouble));
         let started = opened.and_then(|mut database| {
             let held = node.stats().history_bytes;
             database.limit = 2 * held + machine.scale().of(TRIM_MIN);

@@ -50,7 +50,7 @@ impl Ledger<'_> {
         connected_at > 0 && !is_revoked && !matches!(setup.kind, Kind::Export | Kind::SendOnly)
     }
 
-    fn is_auditor(&self, reader: &Reader) -> bool {
+    pub(super) fn is_auditor(&self, reader: &Reader) -> bool {
         reader.first_caught_up >= self.audit_at
     }
 

@@ -191,7 +191,15 @@ impl Ledger<'_> {
             || copies(last)
                 .chain(copies(delivery))
                 .any(Accepted::is_misdated);
-        is_forgotten || is_late || is_misdated
+        // Exception 6
+        let is_audit = |other: &&Reader| {
+            (other.setup.kind, other.setup.server) == (Kind::Pages, last.server)
+                && self.is_auditor(other)
+        };
+        let pages = self.readers.iter().filter(is_audit);
+        let mut shown = pages.flat_map(|pages| &pages.deliveries);
+        let is_gone = shown.all(|other| other.message != last.message);
+        is_forgotten || is_late || is_misdated || is_gone
     }
 
     /// When a server last got a message. A copy from repair has no receipt, and can arrive at any time.

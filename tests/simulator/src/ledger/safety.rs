@@ -2,9 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Deleted, Delivery, Gap, Ledger, Message, Reader, Violation};
+use super::{Accepted, Amnesia, Deleted, Delivery, Ledger, Message, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time, seconds};
+
+impl Reader {
+    /// Whether a gap notice has preceded a delivery on the same connection.
+    fn has_gap_before(&self, delivery: &Delivery) -> bool {
+        let mut gaps = self.gaps.iter();
+        gaps.any(|gap| (delivery.connected_at..=delivery.at).contains(&gap.at))
+    }
+}
 
 impl Ledger<'_> {
     pub(crate) fn judge(&self, coverage: &mut Coverage) -> Result<(), Violation> {
@@ -198,8 +206,12 @@ impl Ledger<'_> {
         };
         let pages = self.readers.iter().filter(is_audit);
         let mut shown = pages.flat_map(|pages| &pages.deliveries);
-        let is_gone = shown.all(|other| other.message != last.message);
-        is_forgotten || is_late || is_misdated || is_gone
+        let is_gone = shown.all(|other| (other.message, other.id) != (last.message, last.id));
+        // Exception 6: the window has evicted the message, and the archive does not have it yet.
+        let is_unwritten = reader.has_gap_before(delivery)
+            && self.unsaved_since(last.server, delivery.connected_at, 0, Amnesia::Disk)
+                <= arrival(last).saturating_add(2 * SECOND);
+        is_forgotten || is_late || is_misdated || is_gone || is_unwritten
     }
 
     /// When a server last got a message. A copy from repair has no receipt, and can arrive at any time.
@@ -213,7 +225,6 @@ impl Ledger<'_> {
     /// Whether a poller has resumed with a gap notice, from a window that evicts large messages before older ones.
     fn may_lack_date_of_id(&self, reader: &Reader, delivery: &Delivery) -> bool {
         let keep = self.setup.servers[delivery.server].keep[self.channel_of(delivery.message)];
-        let is_at_resume = |gap: &Gap| (delivery.connected_at..=delivery.at).contains(&gap.at);
         let limits = self.setup.limits;
         let is_large = |message: &Message| {
             message.channel == reader.setup.channel
@@ -223,7 +234,7 @@ impl Ledger<'_> {
             && matches!(keep, "" | "latest")
             && limits.channel_bytes < self.bytes as u64
             && self.messages.iter().any(is_large)
-            && reader.gaps.iter().any(is_at_resume)
+            && reader.has_gap_before(delivery)
     }
 
     /// Whether a poller has resumed after a restart with the id of an erased message, on a channel without an archive.

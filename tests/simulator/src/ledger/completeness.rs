@@ -238,19 +238,16 @@ impl Ledger<'_> {
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
         let has_second_fault = clock_faults.count() > 1;
         // Exception 4: a server that trusts a wrong clock corrects right dates when that error returns.
-        if setup.key == Key::Guest
-            && self.may_trust_wrong_clock
-            && has_second_fault
-            && Some(copy.at()) < self.audit_at
-        {
+        let may_be_backdated = self.may_trust_wrong_clock && has_second_fault;
+        if setup.key == Key::Guest && may_be_backdated && Some(copy.at()) < self.audit_at {
             return false;
         }
         let has_earlier_position = reader
             .deliveries
             .first()
             .is_some_and(|first| Some(first.at) < self.audit_at);
-        let has_vague_position = (has_second_fault || self.may_trust_wrong_clock)
-            && reader.has_wrong_date
+        let has_vague_position = (may_be_backdated
+            || (has_second_fault || self.may_trust_wrong_clock) && reader.has_wrong_date)
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {

@@ -293,6 +293,7 @@ impl Ledger<'_> {
                 // After a gap, a feed without messages gets the current time as its cursor.
                 let is_late = is_late
                     || follows_copy
+                    || setup.kind.is_feed() && self.follows_deleted_message(reader, copy)
                     || setup.kind.is_feed()
                         && reader.gaps.iter().any(|gap| {
                             copy.date <= EPOCH + gap.at + self.setup.servers[setup.server].skew
@@ -326,6 +327,19 @@ impl Ledger<'_> {
             }
             Kind::SendOnly | Kind::Export => false,
         }
+    }
+
+    /// Exception 3: a feed's cursor can be that of a newer message which was deleted before the feed got it.
+    fn follows_deleted_message(&self, reader: &Reader, copy: &Accepted) -> bool {
+        let arrival = reader.receipts(copy).map(|receipt| receipt.at).max();
+        let deleted = self.messages.iter().filter(|it| it.may_be_deleted);
+        let mut newer = deleted
+            .filter(|it| reader.reads(it.channel))
+            .flat_map(|it| &it.copies)
+            .filter(|other| other.date >= copy.date)
+            .flat_map(|other| reader.receipts(other));
+        reader.first_caught_up < arrival
+            && newer.any(|other| Some(other.at) < arrival && other.at < reader.connection.1)
     }
 
     /// A size limit removes the oldest messages that an archive has, so it leaves none that is older and came earlier.

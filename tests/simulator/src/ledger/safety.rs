@@ -194,6 +194,10 @@ impl Ledger<'_> {
         // Exception 3: one of the two messages has arrived after a newer one.
         let arrival = |it: &Delivery| self.arrival(it.message, delivery.server);
         let is_late = last.date <= delivery.date || arrival(last) <= arrival(delivery);
+        // A feed's confirmation has the cursor of the last arrival, although its replay may end with another message.
+        let is_late = is_late
+            || reader.setup.kind.is_feed()
+                && earlier.any(|it| it.date < delivery.date && arrival(it) > arrival(delivery));
         // Exception 4
         let is_misdated = reader.has_wrong_date
             || copies(last)
@@ -218,8 +222,8 @@ impl Ledger<'_> {
     pub(super) fn arrival(&self, message: usize, server: usize) -> Time {
         let copies = self.messages[message].copies.iter();
         let receipts = copies.flat_map(|copy| &copy.receipts);
-        let times = receipts.filter(|it| it.server == server).map(|it| it.at);
-        times.max().unwrap_or(Time::MAX)
+        let kept = receipts.filter(|it| it.server == server && !it.is_forgotten);
+        kept.map(|it| it.at).max().unwrap_or(Time::MAX)
     }
 
     /// Whether a poller has resumed with a gap notice, from a window that evicts large messages before older ones.

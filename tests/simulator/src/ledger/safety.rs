@@ -183,39 +183,58 @@ impl Ledger<'_> {
 
     /// Whether the id or cursor with which a reader has resumed does not show that the reader has a message.
     fn has_weak_position(&self, reader: &Reader, delivery: &Delivery) -> bool {
-        let mut earlier = reader.deliveries.iter();
-        let Some(last) = earlier.rfind(|other| other.connected_at < delivery.connected_at) else {
+        let count = reader
+            .deliveries
+            .partition_point(|other| other.connected_at < delivery.connected_at);
+        let earlier = &reader.deliveries[..count];
+        let Some(last) = earlier.last() else {
             return false;
         };
         let copies = |delivery: &Delivery| self.messages[delivery.message].copies.iter();
         let mut receipts = copies(last).flat_map(|copy| &copy.receipts);
+        let arrival = |it: &Delivery| self.arrival(it.message, delivery.server);
         // Exception 1
         let is_forgotten = receipts.any(|it| it.server == last.server && it.is_forgotten);
+        // Exception 2
+        let is_supplied_again = arrival(delivery) > last.at;
         // Exception 3: one of the two messages has arrived after a newer one.
-        let arrival = |it: &Delivery| self.arrival(it.message, delivery.server);
-        let is_late = last.date <= delivery.date || arrival(last) <= arrival(delivery);
-        // A feed's confirmation has the cursor of the last arrival, although its replay may end with another message.
-        let is_late = is_late
-            || reader.setup.kind.is_feed()
-                && earlier.any(|it| it.date < delivery.date && arrival(it) > arrival(delivery));
+        let is_late = last.date <= delivery.date
+            || arrival(last) <= arrival(delivery)
+            || self.overlaps(delivery.server) > 0;
+        // Exception 3: a feed's confirmation has the cursor of the last arrival, which need not end the replay.
+        let has_older_cursor = reader.setup.kind.is_feed()
+            && earlier
+                .iter()
+                .any(|it| it.date < delivery.date && arrival(it) > arrival(delivery));
         // Exception 4
         let is_misdated = reader.has_wrong_date
             || copies(last)
                 .chain(copies(delivery))
                 .any(Accepted::is_misdated);
-        // Exception 6
+        is_forgotten
+            || is_supplied_again
+            || is_late
+            || has_older_cursor
+            || is_misdated
+            || self.may_lack_position(reader, last, delivery)
+    }
+
+    /// Exception 6: whether a server may lack the message `last`, with whose id a reader has resumed.
+    fn may_lack_position(&self, reader: &Reader, last: &Delivery, delivery: &Delivery) -> bool {
+        let server = last.server;
         let is_audit = |other: &&Reader| {
-            (other.setup.kind, other.setup.server) == (Kind::Pages, last.server)
+            (other.setup.kind, other.setup.server) == (Kind::Pages, server)
                 && self.is_auditor(other)
         };
         let pages = self.readers.iter().filter(is_audit);
         let mut shown = pages.flat_map(|pages| &pages.deliveries);
         let is_gone = shown.all(|other| (other.message, other.id) != (last.message, last.id));
-        // Exception 6: the window has evicted the message, and the archive does not have it yet.
-        let is_unwritten = reader.has_gap_before(delivery)
-            && self.unsaved_since(last.server, delivery.connected_at, 0, Amnesia::Disk)
-                <= arrival(last).saturating_add(2 * SECOND);
-        is_forgotten || is_late || is_misdated || is_gone || is_unwritten
+        // The window has evicted the message, and the archive is turned off or does not have it yet.
+        let unsaved_since =
+            self.unsaved_since(server, delivery.connected_at, 2 * SECOND, Amnesia::Disk);
+        let is_unarchived = self.has_step_at(server, Action::ToggleKeep)
+            || unsaved_since <= self.arrival(last.message, server);
+        is_gone || is_unarchived && reader.has_gap_before(delivery)
     }
 
     /// When a server last got a message. A copy from repair has no receipt, and can arrive at any time.

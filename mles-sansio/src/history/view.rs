@@ -86,10 +86,11 @@ impl<R: Rows> Queries for R {
                 _ => visit(message),
             },
         )?;
-        let missed = self
-            .holes()?
-            .into_iter()
-            .filter(|hole| hole.kind == HoleKind::Missed);
+        // A peer can supply a message that is older than one which has expired.
+        let oldest = self.oldest_from(floor)?.map_or(u64::MAX, |it| it.ts);
+        let missed = self.holes()?.into_iter().filter(|hole| {
+            hole.kind == HoleKind::Missed || hole.kind == HoleKind::Expired && oldest < hole.ts
+        });
         Ok(missed.map(|hole| hole.ts).collect())
     }
 

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Accepted, Delivery, Gap, Ledger, Message, Reader, Receipt, Violation};
+use super::{Accepted, Gap, Ledger, Message, Reader, Receipt, Violation};
 use crate::coverage::{Coverage, Rare};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
 
@@ -342,15 +342,10 @@ impl Ledger<'_> {
             && newer.any(|other| Some(other.at) < arrival && other.at < reader.connection.1)
     }
 
-    /// A size limit removes the oldest messages that an archive has, so it leaves none that is older and came earlier.
+    /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        let arrival = reader.receipts(copy).map(|receipt| receipt.at).min();
-        let precedes = |shown: &Delivery| {
-            shown.date < copy.date
-                && self.arrival(shown.message, shown.server) < arrival.unwrap_or(copy.at())
-        };
         self.setup.limits.archive_bytes.is_some()
-            && (copy.is_misdated() || !reader.deliveries.iter().any(precedes))
+            && (copy.is_misdated() || reader.deliveries.iter().all(|it| it.date >= copy.date))
     }
 
     /// The places of a reader's messages from the same channel and origin, and whether each is later than this one.

@@ -238,7 +238,7 @@ impl Ledger<'_> {
     }
 
     /// When a server last got a message. A copy from repair has no receipt, and can arrive at any time.
-    pub(super) fn arrival(&self, message: usize, server: usize) -> Time {
+    fn arrival(&self, message: usize, server: usize) -> Time {
         let copies = self.messages[message].copies.iter();
         let receipts = copies.flat_map(|copy| &copy.receipts);
         let kept = receipts.filter(|it| it.server == server && !it.is_forgotten);

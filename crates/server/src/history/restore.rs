@@ -100,8 +100,9 @@ fn inaccessible(path: &Path) -> Option<String> {
 pub(crate) fn is_partly_read(path: &Path, trouble: &Trouble) -> bool {
     match trouble {
         Trouble::Damaged(_) => true,
+        Trouble::Passing(_) => omits_log(path),
         // A log that is only busy is read soon (V2.6).
-        Trouble::InUse | Trouble::Passing(_) => inaccessible(path).is_some() && omits_log(path),
+        Trouble::InUse => inaccessible(path).is_some() && omits_log(path),
         Trouble::Foreign(_) => false,
     }
 }

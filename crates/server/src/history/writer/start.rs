@@ -112,7 +112,9 @@ impl Storage {
             Err(trouble) => writer.fail(trouble),
         }
         // A server that still runs may yet store its messages.
-        if !was_in_use && let Some(loss) = writer.inherit_loss() {
+        if (!was_in_use || writer.care.has_unknown_loss)
+            && let Some(loss) = writer.inherit_loss()
+        {
             let now = Now {
                 unix: machine.unix(),
                 ..Now::default()

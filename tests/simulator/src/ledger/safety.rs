@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Accepted, Amnesia, Deleted, Delivery, Ledger, Message, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time, seconds};
+use crate::plan::{
+    Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Step, Time, seconds,
+};
 
 impl Reader {
     /// Whether a gap notice has preceded a delivery on the same connection.
@@ -198,9 +200,12 @@ impl Ledger<'_> {
         // Exception 2
         let is_supplied_again = arrival(delivery) > last.at;
         // Exception 3: one of the two messages has arrived after a newer one.
+        let is_overlap =
+            |step: &&Step| (step.action, step.target) == (Action::Overlap, last.server);
+        let mut overlaps = self.steps.iter().filter(is_overlap);
         let is_late = last.date <= delivery.date
             || arrival(last) <= arrival(delivery)
-            || self.overlaps(delivery.server) > 0;
+            || overlaps.any(|step| step.at <= delivery.at);
         // Exception 3: a feed's confirmation has the cursor of the last arrival, which need not end the replay.
         let has_older_cursor = reader.setup.kind.is_feed()
             && earlier

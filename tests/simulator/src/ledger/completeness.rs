@@ -173,6 +173,7 @@ impl Ledger<'_> {
             || may_evict
                 && (self.knows_only_newest_loss(reader, gap)
                     || reader.follows_late_message(gap)
+                    || self.resumes_after_deletion(reader, gap)
                     || self.follows_forgotten_run(reader, gap))
     }
 
@@ -192,6 +193,14 @@ impl Ledger<'_> {
             }
             _ => false,
         }
+    }
+
+    /// Exception 8: a deleted id does not show that a poller has the evicted messages of another origin (V2.2).
+    fn resumes_after_deletion(&self, reader: &Reader, gap: &Gap) -> bool {
+        let last = reader.deliveries[..gap.place].last();
+        reader.setup.kind == Kind::Poller
+            && !self.is_single()
+            && last.is_some_and(|last| self.messages[last.message].may_be_deleted)
     }
 
     /// Exception 7: a member resumes with an announcement of an earlier run that has left no message on the channel.

@@ -206,11 +206,12 @@ impl Ledger<'_> {
         let is_late = last.date <= delivery.date
             || arrival(last) <= arrival(delivery)
             || overlaps.any(|step| step.at <= delivery.at);
-        // Exception 3: a feed's confirmation has the cursor of the last arrival, which need not end the replay.
-        let has_older_cursor = reader.setup.kind.is_feed()
-            && earlier
-                .iter()
-                .any(|it| it.date < delivery.date && arrival(it) > arrival(delivery));
+        // Exception 3: the cursor of a feed's confirmation can be that of any earlier delivery.
+        let has_other_cursor = reader.setup.kind.is_feed()
+            && earlier.iter().any(|it| {
+                it.date != delivery.date
+                    && arrival(it).cmp(&arrival(delivery)) == delivery.date.cmp(&it.date)
+            });
         // Exception 4
         let is_misdated = reader.has_wrong_date
             || copies(last)
@@ -219,7 +220,7 @@ impl Ledger<'_> {
         is_forgotten
             || is_supplied_again
             || is_late
-            || has_older_cursor
+            || has_other_cursor
             || is_misdated
             || self.may_lack_position(reader, last, delivery)
     }

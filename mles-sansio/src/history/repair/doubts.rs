@@ -17,7 +17,8 @@ pub(super) struct Doubts<'a, R> {
     rows: &'a R,
     /// The end of each hole, and its time.
     pub(super) ends: BTreeMap<EntryId, u64>,
-    /// The ends that have arrived after all. The rest of such a hole can be anywhere before its end.
+    /// The ends of the holes in which a message has arrived after all: the last one, or any that had expired. The rest
+    /// of such a hole can be anywhere before its end.
     arrived: BTreeSet<EntryId>,
 }
 
@@ -34,7 +35,11 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 number: hole.ts,
             });
             ends.insert(id, hole.ts);
-            if id > span.after && id.server <= span.last.server && rows.has_row(id)? {
+            if id > span.after
+                && id.server <= span.last.server
+                && let Some(row) = rows.at_or_before(id)?
+                && (row.id == id || hole.kind == HoleKind::Expired)
+            {
                 arrived.insert(id);
             }
         }

@@ -139,10 +139,11 @@ impl Ledger<'_> {
                     }
                 }
             }
-            // Exception 4: a file that cannot be written, or that two servers share, has other dates than the window.
+            // Exception 4: a file that is damaged, unwritable or shared by two servers has other dates than the window.
             if !is_member
                 && message.copies.iter().any(Accepted::is_misdated)
-                && (self.may_trust_wrong_clock && kind == Kind::Export
+                && (self.may_trust_wrong_clock
+                    && (kind == Kind::Export || self.has_step(|action| action == Action::Damage))
                     || self.has_step(|action| {
                         matches!(
                             action,

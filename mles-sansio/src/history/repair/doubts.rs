@@ -17,8 +17,8 @@ pub(super) struct Doubts<'a, R> {
     rows: &'a R,
     /// The end of each hole, and its time.
     pub(super) ends: BTreeMap<EntryId, u64>,
-    /// The ends of the holes in which a message has arrived after all: the last one, or any that had expired. The rest
-    /// of such a hole can be anywhere before its end.
+    /// The ends that have arrived after all. The rest of such a hole can be anywhere before its end. If expired
+    /// messages have returned, the same holds for the number before the first of them.
     arrived: BTreeSet<EntryId>,
 }
 
@@ -35,12 +35,17 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 number: hole.ts,
             });
             ends.insert(id, hole.ts);
-            if id > span.after
-                && id.server <= span.last.server
-                && let Some(row) = rows.at_or_before(id)?
-                && (row.id == id || hole.kind == HoleKind::Expired)
-            {
+            if id <= span.after || id.server > span.last.server {
+                continue;
+            }
+            if rows.has_row(id)? {
                 arrived.insert(id);
+            } else if hole.kind == HoleKind::Expired
+                && let Some(first) = rows.at_or_after(EntryId { number: 1, ..id })?
+                && first.id < id
+            {
+                let number = first.id.number - 1;
+                arrived.insert(EntryId { number, ..id });
             }
         }
         Ok(Self {

@@ -197,10 +197,12 @@ impl Ledger<'_> {
 
     /// Exception 8: a deleted id does not show that a poller has the evicted messages of another origin (V2.2).
     fn resumes_after_deletion(&self, reader: &Reader, gap: &Gap) -> bool {
-        let last = reader.deliveries[..gap.place].last();
+        let before = &reader.deliveries[..gap.place];
         reader.setup.kind == Kind::Poller
-            && !self.is_single()
-            && last.is_some_and(|last| self.messages[last.message].may_be_deleted)
+            && before.last().is_some_and(|last| {
+                self.messages[last.message].may_be_deleted
+                    && before.iter().any(|it| it.id.origin != last.id.origin)
+            })
     }
 
     /// Exception 7: a member resumes with an announcement of an earlier run that has left no message on the channel.

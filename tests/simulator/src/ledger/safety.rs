@@ -143,7 +143,7 @@ impl Ledger<'_> {
             if !is_member
                 && message.copies.iter().any(Accepted::is_misdated)
                 && (self.may_trust_wrong_clock
-                    && (kind == Kind::Export || self.has_step(|action| action == Action::Damage))
+                    && (kind == Kind::Export || self.has_step_at(delivery.server, Action::Damage))
                     || self.has_step(|action| {
                         matches!(
                             action,

@@ -57,7 +57,7 @@ class Storage(FamilyServer):
 
     def test_a_backup_restores_a_new_installation(self) -> None:
         [backup] = blocks("operations.md", "Backup")
-        [restore] = blocks("operations.md", "Recover from a dead disk")
+        restore, start = blocks("operations.md", "Recover from a dead disk")
         push_key = curl("https://example.org/mles/push-key")
         shell(backup)
         shell("""mv /var/backups/mles-* /var/backups/copy
@@ -65,7 +65,7 @@ class Storage(FamilyServer):
                   rm -r /etc/mles /var/lib/mles""")
         append(SETTINGS, (ROOT / "packaging/mles.toml").read_text())
         shell("systemctl start mles")
-        shell(replace(restore, "mles-2027-01-31", "copy"))
+        shell(replace(restore, "mles-2027-01-31", "copy") + start)
         self.check_messages()
         self.assertEqual(curl("https://example.org/mles/push-key"), push_key)
 

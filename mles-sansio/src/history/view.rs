@@ -137,6 +137,7 @@ pub enum Coverage {
 
 /// Where a watcher resumes.
 #[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
 pub struct Resumption {
     /// The `start` of its replay, if the archive knows its place.
     pub start: Option<u64>,

@@ -167,7 +167,7 @@ pub struct Survey {
     pub oldest: Option<u64>,
     /// The newest message of each origin, even if it has expired.
     pub newest: Vec<Loss>,
-    /// For each origin: its newest hole, and its newest archived message before the window and the refill.
+    /// For each origin: the ends of its holes, and its newest archived message before the window and the refill.
     pub(crate) outside_window: Vec<super::Position>,
 }
 

@@ -87,6 +87,16 @@ class Positions(WithServer):
         self.assertEqual(json.loads(script.protocol.position or ""), json.loads(text))
         self.assertEqual(Script(feed_options(URL, "c", cursor=cursor)).open()["cursor"], cursor)
 
+    def test_a_position_of_19bd7851_drops_the_copy_of_a_known_message(self) -> None:
+        for name in "position.json", "position-python.json":
+            text = (RELEASED.with_name("19bd7851") / name).read_text()
+            stored = json.loads(text)
+            script = Script(channel_options(URL, channel="family", position=text))
+            self.assertEqual(script.open(accepted=0)["since"], stored["since"])
+            sender = stored["sent"].split(".")[0]
+            self.assertIsNone(script.entry(1, stored["start"], sent=f"{sender}.1"))
+            self.assertIsNotNone(script.entry(2, stored["start"], sent=f"{sender}.2"))
+
     def test_a_server_without_entries_ignores_the_position(self) -> None:
         text = (RELEASED / "position.json").read_text()
         for live, ages in (False, [mles.HISTORY]), (True, []):

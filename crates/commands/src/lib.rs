@@ -1,7 +1,7 @@
-//! The commands of the programs `mles` and `mles-std`: the clients `talk`, `pub` and `sub`, `setup`, `invite`, `grant`,
-//! `secret` and `history`, and the commands for a running server, such as `status`.
+//! Executes the clients `talk`, `pub` and `sub`, `history`, and the commands for a running server, such as `status`.
+//! The table of all commands is `cli.rs` in `mles-server`.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::sync::OnceLock;
@@ -13,40 +13,32 @@ use mles_common::io::address::redacted;
 use mles_common::tls::client_trust::Trust;
 use mles_sansio::access::Denial;
 use mles_sansio::client::End;
-use mles_server::config::{
-    CommandConfig, Config, ControlCommand, EraseCommand, InviteCommand, SecretCommand, Settings,
-    Task, variable_warnings,
-};
-use mles_server::internal::{GrantCommand, HistoryRequest, SetupCommand};
+use mles_server::config::{CommandConfig, Config, Settings, Task, variable_warnings};
+#[cfg(feature = "history")]
+use mles_server::internal::progress;
+use mles_server::internal::terminal::{exit_code, say};
+use mles_server::internal::{qr_code, run_command};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
+use qrcode::render::unicode::Dense1x2;
+use qrcode::{EcLevel, QrCode};
 
 mod channel_names;
 mod chat;
-mod confirmation;
 mod control;
 mod default_name;
-mod erase;
 mod feed;
-mod grant;
 mod held;
 #[cfg(feature = "history")]
 mod history;
 #[cfg(feature = "history")]
 mod history_files;
 mod input;
-mod invite;
-mod key_file;
-mod locked_file;
 mod messages;
 mod missing_secret;
 mod program;
-mod progress;
 mod publish;
-mod qr_code;
-mod secret;
-mod setup;
 mod show;
 mod state_file;
 mod subscribe;
@@ -62,51 +54,21 @@ pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -
     run_command_or(|| startup::run_with_settings(run, server))
 }
 
-/// Runs an operator's command if the command line names one.
-fn run_command_or(client_or_server: impl FnOnce() -> ExitCode) -> ExitCode {
+/// Runs a command if the command line names one.
+fn run_command_or(server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
-    match SetupCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(setup::run(&command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match InviteCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(invite::run(command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match GrantCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(grant::run(&command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match SecretCommand::load(std::env::args_os()) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(secret::run(command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match EraseCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(erase::run(&command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match ControlCommand::load(std::env::args_os(), &|name| std::env::var_os(name)) {
-        Ok(None) => {}
-        Ok(Some(command)) => return exit_code(control::run(&command)),
-        Err(exit) => return startup::quit(&exit),
-    }
-    match HistoryRequest::load(std::env::args_os()) {
-        Ok(None) => client_or_server(),
-        Ok(Some(command)) => exit_code(history(&command)),
-        Err(exit) => startup::quit(&exit),
-    }
+    let _ = qr_code::ENCODER.set(|text| {
+        let code = QrCode::with_error_correction_level(text, EcLevel::L).ok()?;
+        Some(code.render::<Dense1x2>().build())
+    });
+    run_command(run, control::run, history).unwrap_or_else(server)
 }
 
 #[cfg(feature = "history")]
 use history::run as history;
 
 #[cfg(not(feature = "history"))]
-fn history(_: &HistoryRequest) -> Result<ExitCode, String> {
+fn history(_: &mles_server::internal::HistoryRequest) -> Result<ExitCode, String> {
     Err("this program was built without SQLite: build it with the feature history".to_owned())
 }
 
@@ -119,13 +81,6 @@ pub fn run(config: &CommandConfig) -> ExitCode {
         Task::Sub(wanted) if config.feed.is_some() => feed::run(config, options, *wanted),
         Task::Sub(wanted) => subscribe::run(config, options, *wanted),
     }))
-}
-
-fn exit_code(outcome: Result<ExitCode, String>) -> ExitCode {
-    outcome.unwrap_or_else(|line| {
-        say(&format!("error: {line}"));
-        ExitCode::FAILURE
-    })
 }
 
 /// The client options for a command line.
@@ -213,11 +168,6 @@ fn usual_trust() -> Trust {
         Some(own) => Trust::AnyOf(vec![Trust::Certificates(own), Trust::System]),
         None => Trust::System,
     }
-}
-
-/// Prints a line to stderr. It may contain names and text from the server, so it is escaped.
-fn say(line: &str) {
-    let _ = writeln!(io::stderr(), "{}", show::one_line(line));
 }
 
 /// The exit code: 0 if all messages are accepted, 3 if that is unknown, 1 for other errors.

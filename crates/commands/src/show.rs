@@ -11,25 +11,9 @@ use mles_connection::json::escape;
 pub(crate) use mles_connection::json::time;
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
+pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
 
 use crate::channel_names::spell;
-
-/// Escapes control characters and direction marks, so that text from others cannot manipulate the terminal.
-pub(crate) fn escape_controls(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for c in text.chars() {
-        match is_display_control(c) && !matches!(c, '\n' | '\t') {
-            true => shown.extend(c.escape_unicode()),
-            false => shown.push(c),
-        }
-    }
-    shown
-}
-
-/// The same, on one line.
-pub(crate) fn one_line(text: &str) -> String {
-    escape_controls(text).replace('\n', "\\n")
-}
 
 /// A member's name with its invisible characters as escape codes, so that it cannot pass for another name.
 pub(crate) fn name(name: &str) -> String {

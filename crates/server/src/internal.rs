@@ -1,12 +1,11 @@
 //! For the other crates of Mles. These items can change in any version.
 
-pub use crate::config::grant::GrantCommand;
-pub use crate::config::history_file::HistoryRequest;
-pub use crate::config::invite::KeysToReplace;
-pub use crate::config::invite::is_omitted_from_links;
-pub use crate::config::setup::SetupCommand;
+pub use crate::cli::history::HistoryRequest;
+pub use crate::cli::invite::KeysToReplace;
+pub use crate::cli::run_command;
+pub use crate::cli::shared::{key_file, locked_file, progress, qr_code, terminal};
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
-pub use crate::control::preview::{Preview, erase_previewed, has_label, preview};
+pub use crate::control::preview::has_label;
 #[cfg(feature = "history")]
 pub use crate::history::contents::{
     backup::back_up,
@@ -20,9 +19,7 @@ pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 #[cfg(feature = "history")]
 pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::edit::KeyText;
-pub use crate::keys::grant::{Grant, Granted};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
-pub use crate::keys::replace::{Replacement, new_key};
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
 /// if the result is wrong.

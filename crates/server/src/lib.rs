@@ -26,12 +26,13 @@
 //! | [`observe`] | metrics |
 //! | [`control`] | the socket for the operator's commands |
 //!
-//! [`config`] reads the settings, and [`program`] contains what concerns the whole process.
+//! [`config`] reads the settings, `cli` has the commands, and [`program`] contains what concerns the whole process.
 
 mod accept;
 pub mod acme;
 mod alert_text;
 pub mod backbone;
+mod cli;
 pub mod config;
 pub mod control;
 mod driver;

@@ -4,11 +4,11 @@ use std::process::ExitCode;
 
 use mles_connection::json::time;
 use mles_server::control::Client;
+use mles_server::internal::terminal::confirm;
 use mles_server::internal::{read_clock, trust_clock};
 use serde_json::json;
 
 use super::output::{duration, report};
-use crate::confirmation::confirm;
 use crate::say;
 
 pub(super) fn trust(

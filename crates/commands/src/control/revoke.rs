@@ -5,13 +5,13 @@ use std::process::ExitCode;
 use mles_common::io::text;
 use mles_server::config::KeysToRevoke;
 use mles_server::control::{Client, ClientFilter, Location};
-use mles_server::internal::KeyText;
+use mles_server::internal::locked_file::LockedFile;
+use mles_server::internal::{KeyText, key_file};
 use mles_server::keys::Revocation;
 use serde_json::json;
 
 use super::output::{counted, report};
-use crate::locked_file::LockedFile;
-use crate::{key_file, say};
+use crate::say;
 
 pub(super) fn run(
     keys: &KeysToRevoke,

@@ -5,13 +5,12 @@ use std::path::Path;
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 
-use super::arguments::matches;
 use super::exit::Exit;
 use super::kind::Kind;
 use super::settings::{CONFIG, GENERAL, SECTIONS, Setting};
-use super::{
-    brief_help, client, control, erase, grant, history_file, invite, secret, settings, setup, units,
-};
+use super::{settings, units};
+use crate::cli::shared::arguments::matches;
+use crate::cli::shared::brief_help;
 
 /// The command line of the server, without that of the clients.
 fn server() -> Command {
@@ -173,21 +172,10 @@ fn join_switches(arguments: impl Iterator<Item = OsString>) -> Vec<OsString> {
 /// The whole command line: the server's options, and the clients as subcommands. Man pages and shell completions are
 /// made from it.
 pub fn command() -> Command {
-    let commands = client::commands().into_iter();
-    let commands = commands
-        .chain([
-            setup::command(),
-            invite::options::command(),
-            grant::command(),
-            secret::command(),
-            history_file::command(),
-        ])
-        .chain(control::commands())
-        .chain([erase::command()])
-        .map(|command| {
-            let about = command.get_about().map(ToString::to_string);
-            command.about(first_sentence(&about.unwrap_or_default()).to_owned())
-        });
+    let commands = crate::cli::subcommands().map(|command| {
+        let about = command.get_about().map(ToString::to_string);
+        command.about(first_sentence(&about.unwrap_or_default()).to_owned())
+    });
     server().subcommands(commands)
 }
 

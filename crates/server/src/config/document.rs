@@ -19,14 +19,14 @@ use super::typos::{self, ESCAPE, NOT_UTF8};
 
 /// A configuration file in its parts.
 #[derive(Default)]
-pub(super) struct Document {
+pub(crate) struct Document {
     path: PathBuf,
     /// By key, with their lines.
     entries: BTreeMap<String, (usize, RawValue)>,
     /// By line, one for each: the other mistakes of a line follow from the first.
     mistakes: BTreeMap<usize, String>,
     /// Whether part of it could not be read.
-    pub(super) damaged: bool,
+    pub(crate) damaged: bool,
 }
 
 impl Document {
@@ -39,7 +39,7 @@ impl Document {
         Ok(Document::parse(&text, &file.path))
     }
 
-    pub(super) fn parse(bytes: &[u8], path: &Path) -> Document {
+    pub(crate) fn parse(bytes: &[u8], path: &Path) -> Document {
         let mut document = Document {
             path: path.to_owned(),
             ..Document::default()
@@ -122,7 +122,7 @@ impl Document {
         self.mistakes.entry(line).or_insert(mistake);
     }
 
-    pub(super) fn contains(&self, key: &str) -> bool {
+    pub(crate) fn contains(&self, key: &str) -> bool {
         self.entries.contains_key(key)
     }
 

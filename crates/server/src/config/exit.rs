@@ -18,6 +18,10 @@ pub struct Exit {
 }
 
 impl Exit {
+    pub(crate) fn mistake(line: impl Into<String>) -> Exit {
+        Exit::mistakes(&[line.into()])
+    }
+
     /// The end because of these mistakes; one line each, without a line feed.
     pub fn mistakes(errors: &[String]) -> Exit {
         Exit {
@@ -29,7 +33,7 @@ impl Exit {
 }
 
 /// Refuses arguments that have a link with a secret (D2.4). Errors would repeat it, and `mles invite` would store it.
-pub(super) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
+pub(crate) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
     let mut texts = args.iter().map(|it| it.to_string_lossy());
     texts.find(|it| mentions_secret(it)).map_or(Ok(()), |text| {
         let fault = Link::parse(&text).secret.and_then(Result::err);
@@ -38,17 +42,17 @@ pub(super) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
 }
 
 /// An error with `…` in place of each word that could be a secret (D2.4).
-pub(super) fn hide_in(error: &str) -> String {
+pub(crate) fn hide_in(error: &str) -> String {
     let words = error.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
     let secrets = words.filter(|word| Secret::parse(word).is_some());
     secrets.fold(error.to_owned(), |text, secret| text.replace(secret, "…"))
 }
 
-pub(super) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
+pub(crate) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
     the file of --secret-file, and give only the server's address here";
 
 /// Lines of this kind, each once: certificates can share a file.
-pub(super) fn lines(kind: &str, lines: &[String]) -> String {
+pub(crate) fn lines(kind: &str, lines: &[String]) -> String {
     let mut known = HashSet::new();
     let lines = lines.iter().filter(|line| known.insert(*line));
     lines
@@ -57,7 +61,7 @@ pub(super) fn lines(kind: &str, lines: &[String]) -> String {
 }
 
 /// The text with control characters escaped: it can be what a user wrote, and goes to a terminal.
-pub(super) fn one_line(text: &str) -> String {
+pub(crate) fn one_line(text: &str) -> String {
     let mut line = String::new();
     for c in text.chars() {
         match c.is_control() {

@@ -93,7 +93,7 @@ impl Settings {
     }
 
     /// The settings with the defaults in place of mistakes, what was found, and whether that is all that is wanted.
-    pub(super) fn read(
+    pub(crate) fn read(
         args: impl Iterator<Item = OsString>,
         env: Env<'_>,
     ) -> Result<(Settings, Check, bool), Exit> {

@@ -4,12 +4,12 @@ use mles_common::client::link::Link;
 use mles_common::io::address::Address;
 
 /// The address of `--url`, for a browser.
-pub(super) fn page_at(url: &str) -> Result<String, String> {
+pub(crate) fn page_at(url: &str) -> Result<String, String> {
     parse_page(url).map_err(|why| format!("--url: {why}"))
 }
 
 /// The page of the server at this address.
-pub(super) fn parse_page(url: &str) -> Result<String, String> {
+pub(crate) fn parse_page(url: &str) -> Result<String, String> {
     let address = Address::parse_typed(&Link::parse(url).address)?;
     let path = match address.uri.path() {
         "/" => PAGE,
@@ -27,4 +27,4 @@ pub(super) fn parse_page(url: &str) -> Result<String, String> {
 }
 
 /// The page is there even if the server gets a website later.
-pub(super) const PAGE: &str = "/mles/";
+pub(crate) const PAGE: &str = "/mles/";

@@ -10,10 +10,10 @@ use super::units::{GIB, KIB, MIB};
 
 /// A setting that the option `--KEY`, the variable `MLES_KEY` and the key in the configuration file can give.
 pub(crate) struct Setting {
-    pub(super) key: &'static str,
+    pub(crate) key: &'static str,
     /// The short form of the option.
     pub(super) short: Option<char>,
-    pub(super) kind: Kind,
+    pub(crate) kind: Kind,
     /// The value of a setting that is not given, as a user would write it; if there is an `example`, a description.
     pub(super) default: &'static str,
     /// What the configuration file shows in place of the default; several are an array.
@@ -388,7 +388,7 @@ pub(super) const CONFIG: &Setting = &Setting {
 };
 
 /// An option of `mles pub` and `mles sub`.
-pub(super) const CLIENT_TIMEOUT: &Setting = &Setting {
+pub(crate) const CLIENT_TIMEOUT: &Setting = &Setting {
     key: "timeout",
     kind: Number(Time, 10..=24 * 3_600_000),
     ..SETTING
@@ -412,7 +412,7 @@ pub(crate) fn get(key: &str) -> &'static Setting {
 
 impl Setting {
     /// Its variable.
-    pub(super) fn variable(&self) -> String {
+    pub(crate) fn variable(&self) -> String {
         format!("MLES_{}", self.key.to_uppercase().replace('-', "_"))
     }
 

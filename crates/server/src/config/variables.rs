@@ -13,7 +13,7 @@ pub(crate) const HANDOVER_VARIABLE: &str = "MLES_HANDOVER";
 pub(crate) const LISTENING_VARIABLE: &str = "MLES_HANDOVER_ADDRESSES";
 
 /// Tells `mles setup` that it runs in one of our container images.
-pub(super) const IMAGE_VARIABLE: &str = "MLES_IN_CONTAINER";
+pub(crate) const IMAGE_VARIABLE: &str = "MLES_IN_CONTAINER";
 
 /// Warnings about variables: for a key that looks mistyped, and for a port that is the address of a service. They show
 /// no values.

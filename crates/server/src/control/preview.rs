@@ -13,19 +13,18 @@ use crate::time;
 
 /// What `mles erase` would delete.
 #[derive(Debug)]
-#[non_exhaustive]
-pub struct Preview {
+pub(crate) struct Preview {
     /// For [`Client::erase`].
-    pub matches: Matches,
+    pub(crate) matches: Matches,
     /// Lines for the operator. They can contain text from the server.
-    pub notes: Vec<String>,
+    pub(crate) notes: Vec<String>,
 }
 
 /// Like [`Client::count`], with the resolved time, the channels, and the likely reasons for an empty result.
 ///
 /// # Errors
 /// The server is unreachable, or reports an error.
-pub fn preview(
+pub(crate) fn preview(
     server: &Client,
     filter: &MessageFilter,
     on_wait: impl FnMut(),
@@ -83,7 +82,7 @@ pub fn preview(
 ///
 /// # Errors
 /// The server is unreachable, or reports an error.
-pub fn erase_previewed(
+pub(crate) fn erase_previewed(
     server: &Client,
     command: &EraseCommand,
     counted: Matches,

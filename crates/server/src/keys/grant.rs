@@ -8,25 +8,23 @@ use super::patterns::{describe, includes, write};
 
 /// The keys and the channels of `mles grant`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Grant {
+pub(crate) struct Grant {
     /// The labels of the keys.
-    pub labels: Vec<String>,
+    pub(crate) labels: Vec<String>,
     /// Selects one line.
-    pub line: Option<usize>,
+    pub(crate) line: Option<usize>,
     /// What to add or remove.
-    pub channels: Vec<Channels>,
+    pub(crate) channels: Vec<Channels>,
 }
 
 /// A key file in which keys have other channels.
-#[non_exhaustive]
-pub struct Granted {
+pub(crate) struct Granted {
     /// The new bytes of the file.
-    pub content: Vec<u8>,
+    pub(crate) content: Vec<u8>,
     /// The changed rules.
-    pub rules: Vec<Rule>,
+    pub(crate) rules: Vec<Rule>,
     /// A sentence for each removed channel that a key can still use.
-    pub remaining: Vec<String>,
+    pub(crate) remaining: Vec<String>,
 }
 
 impl KeyText<'_> {
@@ -35,7 +33,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn grant(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+    pub(crate) fn grant(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
         let terms = |rule: &Rule| {
             (
                 rule.rights,
@@ -79,7 +77,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn take_away(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+    pub(crate) fn take_away(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
         let mut selected = Vec::new();
         for who in &grant.labels {
             selected.extend(self.select_intact(who, grant.line)?);

@@ -7,14 +7,13 @@ use mles_sansio::access::Rule;
 use super::edit::KeyText;
 
 /// A key file in which keys are replaced.
-#[non_exhaustive]
-pub struct Replacement {
+pub(crate) struct Replacement {
     /// The new bytes of the file.
-    pub content: Vec<u8>,
+    pub(crate) content: Vec<u8>,
     /// The lines of each new key.
-    pub keys: Vec<Vec<Rule>>,
+    pub(crate) keys: Vec<Vec<Rule>>,
     /// Whether the old key was already revoked, which has overwritten its expiry date.
-    pub was_revoked: bool,
+    pub(crate) was_revoked: bool,
 }
 
 impl KeyText<'_> {
@@ -22,7 +21,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn replace(
+    pub(crate) fn replace(
         &self,
         who: &str,
         line: Option<usize>,
@@ -98,7 +97,7 @@ impl KeyText<'_> {
 ///
 /// # Errors
 /// The system provides no random numbers.
-pub fn new_key() -> Result<Option<Key>, String> {
+pub(crate) fn new_key() -> Result<Option<Key>, String> {
     let mut bytes = [0; 26];
     random::fill(&mut bytes).map_err(|error| error.to_string())?;
     let letter = |byte: u8| b"abcdefghijklmnopqrstuvwxyz234567"[usize::from(byte % 32)];

@@ -80,7 +80,7 @@ fn run_with_loader(
     let filter = std::env::var_os("RUST_LOG");
     let logging = logging::start(settings.config.log_format, filter.as_deref());
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
-    if let Some(warning) = config::setup::unused_config_warning(&settings, &env) {
+    if let Some(warning) = crate::cli::setup::unused_config_warning(&settings, &env) {
         tracing::warn!("{warning}");
     }
     let ended = logging.and_then(|()| server(settings));

@@ -1,0 +1,145 @@
+//! The table of commands. The help, the manual pages, the shell completions and the hints for typos come from it.
+//!
+//! A new command needs a file with its options and a function `run`, such as `cli/erase.rs`, and a row in [`COMMANDS`].
+
+use std::ffi::OsString;
+use std::process::ExitCode;
+
+use clap::CommandFactory;
+
+use crate::config::layer::Env;
+use crate::config::{CommandConfig, ControlCommand, Exit};
+use crate::program::startup::quit;
+
+mod channels;
+pub(crate) mod erase;
+mod grant;
+pub(crate) mod history;
+pub(crate) mod invite;
+mod kick;
+mod messages;
+mod publish;
+mod released;
+mod restart;
+mod revoke;
+pub(crate) mod secret;
+pub(crate) mod setup;
+pub(crate) mod shared;
+mod status;
+mod subscribe;
+mod talk;
+mod trust_clock;
+mod who;
+
+use Action::{Client, Control, History, Run};
+use shared::terminal::exit_code;
+
+/// In the order of the help.
+const COMMANDS: &[Row] = &[
+    row::<talk::Talk>("talk", Client(talk::load)),
+    row::<publish::Pub>("pub", Client(publish::load)),
+    row::<subscribe::Sub>("sub", Client(subscribe::load)),
+    row::<setup::Options>("setup", Run(setup::run)),
+    row::<invite::Invite>("invite", Run(invite::run)).listed_with("setup"),
+    row::<grant::Options>("grant", Run(grant::run)).listed_with("setup"),
+    row::<secret::Options>("secret", Run(secret::run)),
+    row::<history::History>("history", History),
+    row::<status::Status>("status", Control(status::load)),
+    row::<who::Who>("who", Control(who::load)).listed_with("status"),
+    row::<channels::Channels>("channels", Control(channels::load)).listed_with("status"),
+    row::<messages::Messages>("messages", Control(messages::load)).listed_with("status"),
+    row::<kick::Kick>("kick", Control(kick::load)),
+    row::<revoke::Revoke>("revoke", Control(revoke::load)).listed_with("kick"),
+    row::<restart::Restart>("restart", Control(restart::load)).listed_with("kick"),
+    row::<trust_clock::TrustClock>("trust-clock", Control(trust_clock::load)).listed_with("status"),
+    row::<erase::Erase>("erase", Run(erase::run)).listed_with("kick"),
+];
+
+struct Row {
+    name: &'static str,
+    options: fn() -> clap::Command,
+    action: Action,
+    /// The command whose line this one shares in `mles -h`, which must fit into 24 lines.
+    listed_with: Option<&'static str>,
+}
+
+const fn row<Options: CommandFactory>(name: &'static str, action: Action) -> Row {
+    Row {
+        name,
+        options: shared::arguments::of::<Options>,
+        action,
+        listed_with: None,
+    }
+}
+
+impl Row {
+    const fn listed_with(mut self, other: &'static str) -> Self {
+        self.listed_with = Some(other);
+        self
+    }
+}
+
+/// `Run` does all the work. The other kinds are only parsed here, and executed by `mles-commands`, which contains the
+/// client and displays messages and channels.
+#[derive(Clone, Copy)]
+enum Action {
+    Run(fn(Arguments, Env<'_>) -> Result<ExitCode, Failure>),
+    Client(fn(Arguments, Env<'_>) -> Result<CommandConfig, Exit>),
+    Control(fn(Arguments, Env<'_>) -> Result<ControlCommand, Exit>),
+    History,
+}
+
+/// The words after the name of a command.
+type Arguments = std::vec::IntoIter<OsString>;
+
+/// Why a command ends early.
+enum Failure {
+    /// `--help`, `--version`, or an error in the arguments or the settings.
+    Usage(Exit),
+    /// One line that says what to do. The exit status is 1.
+    Error(String),
+}
+
+impl From<Exit> for Failure {
+    fn from(exit: Exit) -> Self {
+        Self::Usage(exit)
+    }
+}
+
+impl From<String> for Failure {
+    fn from(line: String) -> Self {
+        Self::Error(line)
+    }
+}
+
+/// The options of each command.
+pub(crate) fn subcommands() -> impl Iterator<Item = clap::Command> {
+    COMMANDS.iter().map(|row| (row.options)().name(row.name))
+}
+
+/// The command that follows the program's name.
+fn find(mut args: impl Iterator<Item = OsString>) -> Option<(&'static Row, Arguments)> {
+    let name = args.nth(1)?;
+    let row = COMMANDS.iter().find(|row| name == row.name)?;
+    Some((row, Vec::from_iter(args).into_iter()))
+}
+
+/// Runs the command that the arguments of the process name. Returns `None` if they are for the server.
+pub fn run_command(
+    client: fn(&CommandConfig) -> ExitCode,
+    control: fn(&ControlCommand) -> Result<ExitCode, String>,
+    history: fn(&history::HistoryRequest) -> Result<ExitCode, String>,
+) -> Option<ExitCode> {
+    let (row, args) = find(std::env::args_os())?;
+    let env: Env<'_> = &|name| std::env::var_os(name);
+    let execute = || match row.action {
+        Run(run) => run(args, env),
+        Client(load) => Ok(client(&load(args, env)?)),
+        Control(load) => Ok(control(&load(args, env)?)?),
+        History => Ok(history(&history::load(args)?)?),
+    };
+    Some(execute().unwrap_or_else(|failure| match failure {
+        Failure::Usage(exit) => quit(&exit),
+        Failure::Error(line) => exit_code(Err(line)),
+    }))
+}

@@ -1,0 +1,157 @@
+//! `mles grant`: changes the channels of keys, and waits until the server has applied that.
+
+use std::collections::HashSet;
+use std::ffi::OsString;
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use clap::Parser;
+use mles_common::io::channel_list;
+use mles_common::io::file::NamedFile;
+use mles_sansio::Key;
+use unicode_normalization::UnicodeNormalization;
+
+use super::invite::{is_omitted_from_links, parse_channels};
+use super::shared::locked_file::LockedFile;
+use super::shared::server_location::ServerLocation;
+use super::shared::terminal::{one_line, say};
+use super::shared::{arguments, key_file, key_file_location};
+use super::{Arguments, Failure};
+use crate::config::Exit;
+use crate::config::layer::Env;
+use crate::control::Location;
+use crate::keys::Line;
+use crate::keys::edit::KeyText;
+use crate::keys::grant::Grant;
+use crate::keys::patterns::{text_of, wildcard_warning};
+
+/// Add channels to existing keys, or take channels away.
+///
+/// Nobody needs a new link. Each key has the same permissions and limits on a new channel as on its
+/// other channels.
+///
+/// The exit status is 1 if an error has left the key file unchanged. With --remove, it is 3 if the
+/// file was changed, but a key can still use the channel or no server has confirmed the change.
+#[derive(Parser)]
+#[command(name = "mles grant", verbatim_doc_comment)]
+pub(super) struct Options {
+    /// Labels of the keys, such as bob,carol.
+    #[arg(value_name = "WHO", required = true)]
+    who: Vec<String>,
+
+    /// Channel or pattern, as for mles invite. For several, repeat the option or use commas.
+    #[arg(short, long, value_name = "NAME", required = true)]
+    channel: Vec<String>,
+
+    /// Take the channels away, and close the keys' sessions on them.
+    #[arg(long)]
+    remove: bool,
+
+    /// Change only the key on this line of the key file.
+    #[arg(long, value_name = "N")]
+    line: Option<usize>,
+
+    /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<OsString>,
+
+    /// Key file, if the configuration does not name one. You can also set MLES_KEYS.
+    #[arg(long, value_name = "FILE")]
+    keys: Option<OsString>,
+
+    #[command(flatten)]
+    server: ServerLocation,
+}
+
+/// What `mles grant` does.
+struct GrantCommand {
+    /// The key file.
+    file: NamedFile,
+    /// The key of the whole server, if this user can read it.
+    shared_key: Option<Key>,
+    /// The keys and the channels.
+    grant: Grant,
+    /// `--remove`
+    removes: bool,
+    /// Where to find the server.
+    server: Location,
+}
+
+fn load(args: Arguments, env: Env<'_>) -> Result<GrantCommand, Exit> {
+    let given: Options = arguments::parse_with_names(args, &["--channel", "-c"])?;
+    let error = |line: &str| Exit::mistakes(&[line.to_owned()]);
+    let labels = given.who.iter().flat_map(|list| channel_list::split(list));
+    let labels = Vec::from_iter(
+        labels
+            .filter(|who| !who.is_empty())
+            .map(|who| who.nfc().collect()),
+    );
+    if labels.is_empty() {
+        return Err(error(
+            "WHO is empty: give the labels of the keys, such as bob,carol",
+        ));
+    }
+    let mut channels = parse_channels(&given.channel).map_err(error)?;
+    let mut seen = HashSet::new();
+    channels.retain(|pattern| seen.insert(pattern.clone()));
+    let (settings, _) = key_file_location::load(given.config, given.keys, env)?;
+    Ok(GrantCommand {
+        server: given.server.resolve_with(&settings, env),
+        file: settings
+            .config
+            .keys
+            .ok_or_else(|| error(key_file_location::NO_FILE))?,
+        shared_key: settings.config.key.read().unwrap_or_default(),
+        grant: Grant {
+            labels,
+            line: given.line,
+            channels,
+        },
+        removes: given.remove,
+    })
+}
+
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    let command = load(args, env)?;
+    let unchanged = |why| format!("'{}' is unchanged: {why}", command.file.path.display());
+    let mut file = LockedFile::open(&command.file.path)?;
+    let text = KeyText::new(file.content(), command.shared_key.as_ref()).map_err(unchanged)?;
+    let (error, now) = (key_file::first_error(&command.file, &text), key_file::now());
+    let granted = match &error {
+        _ if command.removes => text.take_away(&command.grant, now),
+        Some(error) => return Err(format!("{error}; nothing was granted").into()),
+        None => text.grant(&command.grant, now),
+    };
+    let granted = granted.map_err(unchanged)?;
+    file.write(&granted.content)?;
+    let is_confirmed = key_file::confirm(&command.server, &file);
+    drop(file);
+
+    if granted.rules.is_empty() {
+        say("The keys already list these channels.");
+    }
+    for rule in granted.rules {
+        // The change is made, even if nobody reads this.
+        let _ = writeln!(io::stdout(), "{}", one_line(&Line(rule).explain(now)));
+    }
+    if command.removes {
+        key_file::warn_of_error(error.as_deref());
+        for reason in &granted.remaining {
+            say(&format!("warning: {reason}"));
+        }
+        return Ok(key_file::status(
+            is_confirmed && granted.remaining.is_empty(),
+        ));
+    }
+    let mut names = command.grant.channels.iter().map(text_of);
+    if let Some(warning) = wildcard_warning(names.clone()) {
+        say(&format!("warning: {warning}"));
+    }
+    if names.any(is_omitted_from_links) {
+        say(
+            "Only keys whose line allows a private channel can now join it. They also need the link with its secret.",
+        );
+    }
+    Ok(ExitCode::SUCCESS)
+}

@@ -1,0 +1,151 @@
+//! The command line of `mles history`, which looks into the file of `--history-file`.
+
+use std::path::PathBuf;
+
+use clap::Parser;
+use mles_common::io::file::mistyped;
+
+use super::Arguments;
+use super::shared::arguments;
+use crate::config::Exit;
+
+/// What `mles history` does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistoryCommand {
+    /// The file.
+    pub file: PathBuf,
+    /// What to do with it.
+    pub task: HistoryTask,
+}
+
+/// What to do with the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HistoryTask {
+    /// List the channels.
+    List,
+    /// Print the messages of this channel.
+    Export(String),
+    /// Delete this channel.
+    Forget(String),
+    /// Copy the file to this one.
+    BackUp(PathBuf),
+}
+
+/// A command line of `mles history`. [`HistoryTask`] is released, and can't get further variants.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HistoryRequest {
+    /// The file and the task.
+    pub command: HistoryCommand,
+    /// Whether to verify the file instead of listing its channels.
+    pub checks: bool,
+    /// The directory in which an export saves files, instead of printing messages.
+    pub files: Option<PathBuf>,
+}
+
+/// List, export, delete, back up or verify channels in a history file.
+///
+/// Without an option, this command lists the channels. Invisible characters in channel names appear
+/// as codes, such as \u{200b}. The options accept these codes.
+///
+/// You can use this command while the server is running. However, the server keeps the messages of
+/// a deleted channel in memory until you restart it. The same applies to its peers.
+#[derive(Parser)]
+#[command(name = "mles history", verbatim_doc_comment)]
+pub(super) struct History {
+    /// The server's history file (--history-file).
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// Print the messages of this channel, one JSON object per line.
+    #[arg(long, value_name = "CHANNEL", group = "task")]
+    export: Option<String>,
+
+    /// With --export: save the channel's photos and files in this directory instead. Existing files
+    /// are never replaced, so you can repeat the command to add new files.
+    #[arg(long, value_name = "DIR", requires = "export", conflicts_with_all = ["forget", "backup", "check"])]
+    files: Option<PathBuf>,
+
+    /// Delete the messages of this channel.
+    #[arg(long, value_name = "CHANNEL", group = "task")]
+    forget: Option<String>,
+
+    /// Copy the whole history to this new file, which only you can read. The copy gets this name
+    /// when it is complete and verified.
+    #[arg(long, value_name = "COPY", group = "task")]
+    backup: Option<PathBuf>,
+
+    /// Verify the file or backup, with every message and payload file. The exit status is 1 if
+    /// anything is damaged or missing.
+    #[arg(long, group = "task")]
+    check: bool,
+}
+
+pub(super) fn load(args: Arguments) -> Result<HistoryRequest, Exit> {
+    let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
+    let (file, backup) = (given.file, given.backup);
+    for path in [Some(&file), backup.as_ref(), given.files.as_ref()]
+        .into_iter()
+        .flatten()
+    {
+        if let Some(hint) = mistyped(path).filter(|_| !path.exists()) {
+            return Err(Exit::mistakes(&[format!("'{}': {hint}", path.display())]));
+        }
+    }
+    let export = given.export.map(HistoryTask::Export);
+    let task = export.or(given.forget.map(HistoryTask::Forget));
+    let task = task.or(backup.map(HistoryTask::BackUp));
+    let task = task.unwrap_or(HistoryTask::List);
+    Ok(HistoryRequest {
+        command: HistoryCommand { file, task },
+        checks: given.check,
+        files: given.files,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ffi::OsString;
+
+    use super::*;
+
+    fn load(line: &str) -> Result<Option<HistoryCommand>, Exit> {
+        HistoryCommand::load(line.split(' ').map(OsString::from))
+    }
+
+    #[test]
+    fn tasks() {
+        let expected = |task| {
+            let file = "h.db".into();
+            Ok(Some(HistoryCommand { file, task }))
+        };
+        assert_eq!(load("mles --limit 5"), Ok(None));
+        assert_eq!(load("mles"), Ok(None));
+        assert_eq!(load("mles history h.db"), expected(HistoryTask::List));
+        let export = HistoryTask::Export("room".to_owned());
+        assert_eq!(load("mles history h.db --export room"), expected(export));
+        let forget = HistoryTask::Forget("room".to_owned());
+        assert_eq!(load("mles history --forget room h.db"), expected(forget));
+        let name = "-heDzAAAAAAAAAAAAAAAAA";
+        let export = HistoryTask::Export(name.to_owned());
+        assert_eq!(
+            load(&format!("mles history h.db --export {name}")),
+            expected(export)
+        );
+        let forget = HistoryTask::Forget(name.to_owned());
+        assert_eq!(
+            load(&format!("mles history --forget {name} h.db")),
+            expected(forget)
+        );
+        let copy = HistoryTask::BackUp("copy.db".into());
+        assert_eq!(load("mles history h.db --backup copy.db"), expected(copy));
+        for wrong in ["", " h.db --export a --forget b"] {
+            assert_eq!(load(&format!("mles history{wrong}")).unwrap_err().code, 2);
+        }
+        // A shell leaves the second one as it is.
+        for wrong in ["~/h.db", "h.db --backup=~/copy.db"] {
+            let exit = load(&format!("mles history {wrong}")).unwrap_err();
+            assert!(exit.stderr.contains("write the home directory in full"));
+        }
+    }
+}

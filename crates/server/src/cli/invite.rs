@@ -1,0 +1,320 @@
+//! `mles invite`: adds a line to the file of `--keys`.
+
+use std::process::ExitCode;
+use std::time::SystemTime;
+
+use jiff::tz::Offset;
+use jiff::{Span, Timestamp};
+use mles_common::client::chat;
+use mles_common::client::link::{Link, visible};
+use mles_common::client::secret::could_be_private;
+use mles_common::io::channel_list;
+use mles_common::io::file::NamedFile;
+use mles_common::io::text::unquoted;
+use mles_sansio::Key;
+use mles_sansio::access::{Channels, Rights, Rule};
+
+use super::shared::{arguments, key_file_location};
+use super::{Arguments, Failure};
+use crate::config::layer::Env;
+use crate::config::page_address::{PAGE, page_at};
+use crate::config::{Config, Exit, Settings};
+use crate::control::Location;
+use crate::keys::{self, Line};
+use crate::program::banner;
+use crate::time;
+use crate::tls::reload::Certificates;
+
+pub(super) mod add;
+mod options;
+mod reach;
+mod replace;
+
+pub(super) use options::Invite;
+
+/// What `mles invite` adds and prints. Line and link have no key yet.
+#[derive(Clone, Debug)]
+pub struct Invitation {
+    /// The file of keys.
+    pub file: NamedFile,
+    /// The key of the whole server, if this user can read it.
+    pub shared_key: Option<Key>,
+    /// For the file.
+    pub line: Line,
+    /// For whoever is invited.
+    pub link: Link,
+    /// Whether no option and no configuration file has told the address of the link.
+    pub is_default_address: bool,
+}
+
+/// What `mles invite` does.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct InviteCommand {
+    /// The line and the link.
+    pub invitation: Invitation,
+    /// Says how far back the key can read. `None` for a write-only key.
+    pub reach: Option<String>,
+    /// Whether to print the links of the existing lines of WHO, and add nothing. The invitation's line is then empty.
+    pub show: bool,
+    /// Present for `--replace`. The invitation's line then contains only WHO, and the date of `--until`.
+    #[doc(hidden)]
+    pub replace: Option<KeysToReplace>,
+}
+
+/// The arguments of `mles invite --replace`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct KeysToReplace {
+    /// Selects one line of the key file.
+    pub line: Option<usize>,
+    /// Where to find the server.
+    pub server: Location,
+}
+
+impl Invitation {
+    /// The link for a line of the key file, with its key. A private channel is left out, because the link would open it
+    /// without its secret (Y4.1).
+    #[must_use]
+    pub fn link_for(&self, rule: &Rule) -> Link {
+        link_for(self.link.address.clone(), rule)
+    }
+}
+
+/// Whether a channel is probably private, so that a link without its secret would open it unencrypted. A name such as
+/// `home-server-monitoring` has the right form, but a derived name almost always has capital letters inside a word.
+pub(super) fn is_omitted_from_links(channel: &str) -> bool {
+    let is_word = |word: &str| !word.bytes().skip(1).any(|byte| byte.is_ascii_uppercase());
+    let is_reserved = channel.starts_with(['_', '~']);
+    could_be_private(channel) && (is_reserved || !channel.split(['-', '_']).all(is_word))
+}
+
+fn link_for(address: String, rule: &Rule) -> Link {
+    let mut names = rule.channels.iter().filter_map(|channels| match channels {
+        Channels::One(name) if !is_omitted_from_links(name) => Some(name.to_string()),
+        Channels::One(_) | Channels::Prefix(_) => None,
+    });
+    let mut link = Link::default();
+    link.address = address;
+    link.channel = names.next();
+    link.more = names.collect();
+    link.key.clone_from(&rule.key);
+    link.name = rule.name.as_deref().map(str::to_owned);
+    link.is_read_only = rule.rights == Rights::Read;
+    link
+}
+
+/// Only the link goes to stdout.
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    let command = load(args, env)?;
+    Ok(match &command.replace {
+        Some(keys) => replace::run(&command.invitation, keys)?,
+        None if command.show => add::show(&command.invitation)?,
+        None => add::run(command)?,
+    })
+}
+
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit> {
+    let given: Invite = arguments::parse_with_names(args, &["--channel", "-c"])?;
+    let mistake = |line: String| Exit::mistakes(&[line]);
+    let now = Timestamp::now();
+    let rule = given.rule(now).map_err(mistake)?;
+    let (settings, config_file) =
+        key_file_location::load(given.config.clone(), given.keys.clone(), env)?;
+    // Without either, the server probably has options that this command can't see.
+    let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
+    let reach = reach::describe(&rule, is_known.then_some(&settings), time::micros(now));
+    let replace = given.replace.then(|| KeysToReplace {
+        line: given.line,
+        server: given.server.resolve_with(&settings, env),
+    });
+    let config = &settings.config;
+    let is_default_address =
+        given.url.is_none() && settings.public_url.is_none() && config_file.is_none();
+    let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
+            Some(path) => format!(
+                "the server has no key file: run mles setup; or add the line keys = \"keys\" to '{}', run this command again, and \
+                 restart the server; from then on, every client needs a key",
+                path.display()
+            ),
+            None => key_file_location::NO_FILE.to_owned(),
+        }))?;
+    let address = match &given.url {
+        Some(url) => page_at(url),
+        None => public_page(&settings),
+    };
+    let link = link_for(address.map_err(mistake)?, &rule);
+    let invitation = Invitation {
+        file,
+        shared_key: config.key.read().unwrap_or_default(),
+        line: Line(rule),
+        link,
+        is_default_address,
+    };
+    let show = given.show;
+    Ok(InviteCommand {
+        invitation,
+        reach,
+        show,
+        replace,
+    })
+}
+
+/// The invitation of `mles setup`, which opens the given channels, and may moderate all channels.
+pub(super) fn invitation_for_operator(
+    who: String,
+    name: String,
+    mut channel: Vec<String>,
+    settings: &Settings,
+) -> Result<Invitation, String> {
+    channel.push("*".to_owned());
+    let options = Invite {
+        who,
+        channel,
+        name: Some(name),
+        moderate: true,
+        ..Invite::default()
+    };
+    let rule = options.rule(Timestamp::now())?;
+    Ok(Invitation {
+        file: settings
+            .config
+            .keys
+            .clone()
+            .ok_or(key_file_location::NO_FILE)?,
+        shared_key: settings.config.key.read().unwrap_or_default(),
+        link: link_for(public_page(settings)?, &rule),
+        line: Line(rule),
+        is_default_address: false,
+    })
+}
+
+impl Invite {
+    fn rule(&self, now: Timestamp) -> Result<Rule, String> {
+        let who = keys::parse_who(&visible(&self.who))?;
+        let rights = match (self.read, self.write) {
+            (true, false) => Rights::Read,
+            (false, true) => Rights::Write,
+            (true, true) | (false, false) => Rights::ReadWrite,
+        };
+        let channels = parse_channels(&self.channel)?;
+        // Otherwise it could take the place of a member that sleeps (A5.4).
+        let own_name = (rights == Rights::Write).then(|| who.to_string());
+        let name = self.name.as_deref().map(unquoted).map(visible).or(own_name);
+        if let Some(fault) = name.as_deref().and_then(chat::fault) {
+            return Err(format!("--name: {fault}"));
+        }
+        let mut rule = Rule::new(who, None, rights, channels);
+        rule.name = name.map(Into::into);
+        let end = self.until.as_deref().map(|text| end(unquoted(text), now));
+        rule.end = end.transpose().map_err(|why| format!("--until: {why}"))?;
+        let from = self.from.as_deref().map(|text| from(unquoted(text), now));
+        (rule.from, rule.may_moderate) = (from.transpose()?, self.moderate);
+        let rate = self.rate.as_deref().map(unquoted).map(keys::rate::parse);
+        rule.rate = rate.transpose().map_err(|why| format!("--rate: {why}"))?;
+        rule.may_list = self.list;
+        let for_readers = [
+            ("--moderate", rule.may_moderate),
+            ("--list", rule.may_list),
+            ("--from", rule.from.is_some()),
+        ];
+        let given = for_readers.into_iter().find(|(_, is_given)| *is_given);
+        if let Some((option, _)) = given.filter(|_| !rights.may_read()) {
+            return Err(format!(
+                "{option} needs a key that may read: remove --write"
+            ));
+        }
+        if rule.from.is_some_and(|from| rule.is_expired(from)) {
+            return Err(
+                "--from is after --until, so the key could never read a message".to_owned(),
+            );
+        }
+        Ok(rule)
+    }
+}
+
+/// The values of `--channel`.
+pub(super) fn parse_channels(lists: &[String]) -> Result<Vec<Channels>, &'static str> {
+    let items = lists.iter().flat_map(|it| channel_list::split(it));
+    let channels = items.map(|item| match item {
+        "" => Err("--channel: a name is empty: give one, or '*' for all channels"),
+        item if channel_list::decode(item).contains('\0') => {
+            Err("--channel: a name can't contain %00")
+        }
+        item => Ok(match item.strip_suffix('*') {
+            Some(prefix) => Channels::Prefix(channel_list::decode(prefix).into()),
+            None => Channels::One(channel_list::decode(item).into()),
+        }),
+    });
+    channels.collect()
+}
+
+/// The time that `--from` names, in microseconds since 1970.
+fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
+    // Beside `--until 14d`, an age could be taken for a time in the future, and would reveal old messages.
+    let from = time::Parser::for_command(now).absolute(text);
+    from.and_then(|from| from.as_microsecond().try_into().ok()).ok_or(
+        "--from: give now, a date such as 2026-12-26, or a time such as 2026-12-26T18:00:00Z, from 1970 on",
+    )
+}
+
+/// The end of the day that `--until` names.
+fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
+    const FORMS: &str =
+        "give a date such as 2027-01-31, or a time from now such as 24h, 7d, 2w, 6months or 1y";
+    // A key expires at midnight, so minutes would promise too much. They could also be meant as months.
+    let is_coarse = |span: &Span| span.years(0).months(0).weeks(0).days(0).hours(0).is_zero();
+    let end = if let Some(span) = time::span(text).filter(is_coarse) {
+        let later = Offset::UTC.to_datetime(now).checked_add(span);
+        keys::end_of(later.map_err(|_| TOO_FAR)?.date())
+    } else if text.starts_with(|c: char| c.is_ascii_digit()) && text.contains('-') {
+        keys::parse_last_day(text)?
+    } else {
+        let is_too_long =
+            time::duration(text).is_some_and(|length| now.checked_add(length).is_err());
+        return Err(if is_too_long { TOO_FAR } else { FORMS });
+    };
+    (end > time::micros(now))
+        .then_some(end)
+        .ok_or("that day is over: give today or a later one")
+}
+
+const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
+
+/// The address of the page, as others reach it.
+fn public_page(settings: &Settings) -> Result<String, String> {
+    settings
+        .public_url
+        .clone()
+        .map_or_else(|| page_of(&settings.config), Ok)
+}
+
+/// The address of the page that follows from the certificate and the port.
+pub(super) fn page_of(config: &Config) -> Result<String, String> {
+    let unknown = |why| {
+        format!(
+            "{why}: set public-url, or add --url, with the address of its page, such as https://example.org"
+        )
+    };
+    let own_names = || match Certificates::own(&config.certificates, SystemTime::now()) {
+        Ok((certificates, _)) => certificates.host_names(),
+        Err(_) => Vec::new(),
+    };
+    let (names, addresses) = (
+        banner::host_names(config, own_names),
+        config.listen.addresses(),
+    );
+    if !config.behind_proxy.plain.is_empty() || !config.behind_proxy.trusted.is_empty() {
+        return Err(unknown("the server is behind a proxy"));
+    }
+    if names.is_empty() && !config.local_mode() || addresses.iter().any(|it| it.port() == 0) {
+        return Err(unknown("the settings do not tell the server's address"));
+    }
+    Ok(format!(
+        "https://{}{PAGE}",
+        banner::hosts(&addresses, &names)[0]
+    ))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,196 @@
+//! `invite`: makes a key, appends its line to the file of keys, and prints the link.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use mles_common::client::link::Link;
+use mles_common::io::text;
+use mles_sansio::access::{Channels, Rights, Rule};
+
+use super::{Invitation, InviteCommand, is_omitted_from_links};
+use crate::cli::shared::locked_file::LockedFile;
+use crate::cli::shared::terminal::say;
+use crate::cli::shared::{key_file, qr_code};
+use crate::keys::replace::new_key;
+use crate::keys::{self, KeyList, KeysWatch};
+
+pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
+    let mut invitation = command.invitation;
+    let key = new_key()?;
+    (invitation.line.0.key, invitation.link.key) = (key.clone(), key);
+    let Invitation {
+        file, line, link, ..
+    } = &invitation;
+    let mut locked = LockedFile::open_or_create(&file.path)?;
+    let (before, is_new) = (locked.content().to_vec(), locked.is_new);
+    let (after, list) = with_line(&invitation, &before)?;
+    locked.write(&after)?;
+    let is_private = is_new && key_file::give_to_service(&file.path).is_none();
+    drop(locked);
+    // So that the link works as soon as it is printed.
+    std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
+    if let Err(error) = print_link(link) {
+        // The first error is reported.
+        drop(undo(&file.path, &before, &after, is_new));
+        return Err(format!("{error}; nobody was invited"));
+    }
+    say(&format!(
+        "Added to '{}': {}",
+        file.path.display(),
+        line.explain(0)
+    ));
+    let notes = notes(&invitation, &list, before.is_empty(), is_private);
+    for note in command.reach.into_iter().chain(notes) {
+        say(&note);
+    }
+    let number = list.lines.last().map_or(0, |(number, _)| *number);
+    for warning in list.warnings(file) {
+        if warning.contains(&format!(", line {number}: ")) {
+            say(&format!("warning: {warning}"));
+        }
+    }
+    show_qr_code(&invitation, &line.0);
+    Ok(ExitCode::SUCCESS)
+}
+
+/// A write-only key is for a script or a sensor, which has no camera.
+pub(super) fn show_qr_code(invitation: &Invitation, rule: &Rule) {
+    if rule.rights.may_read() {
+        qr_code::show(&invitation.link_for(rule));
+    }
+}
+
+pub(crate) fn print_link(link: &Link) -> Result<(), String> {
+    writeln!(io::stdout(), "{}", link.reveal())
+        .map_err(|error| format!("can't write to stdout: {error}"))
+}
+
+/// Prints the link of each valid line of WHO.
+pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
+    let (file, who) = (&invitation.file, &invitation.line.0.who);
+    let content = file.read(2 * keys::BYTES_MAX)?;
+    let list = KeyList::parse(&text::decode(&content), invitation.shared_key.as_ref());
+    let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;
+    let now = key_file::now();
+    let rules = list.lines.iter().map(|(_, line)| line);
+    let valid: Vec<_> = rules
+        .filter(|it| it.0.who == *who && !it.0.is_expired(now))
+        .collect();
+    if valid.is_empty() {
+        let path = file.path.display();
+        return Err(format!(
+            "'{path}' has no valid key of {who}: to add one, give --channel in place of --show"
+        ));
+    }
+    for line in valid {
+        print_link(&invitation.link_for(&line.0))?;
+        say(&line.explain(now));
+        private_note(&line.0).inspect(|note| say(note));
+        show_qr_code(invitation, &line.0);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Explains why a link lacks a channel, if it does.
+pub(super) fn private_note(rule: &Rule) -> Option<String> {
+    let is_private =
+        |it: &Channels| matches!(it, Channels::One(name) if is_omitted_from_links(name));
+    rule.channels.iter().any(is_private).then(|| {
+        "The link omits each channel whose name looks like that of a private channel, because it would open \
+         that channel without encryption. Also send the link that contains the channel's secret. Only keys \
+         whose line lists a private channel can join it, even with private-channels."
+            .to_owned()
+    })
+}
+
+/// What the host has to know. `list` includes the new line.
+fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
+    let rule = &invitation.line.0;
+    let (who, now) = (&rule.who, key_file::now());
+    let mut others = list
+        .lines
+        .iter()
+        .map(|(_, line)| &line.0)
+        .filter(|other| other.key != rule.key);
+    let has_other_key =
+        others.any(|other| other.who == *who && other.key.is_some() && !other.is_expired(now));
+    let channel = match invitation.link.channel {
+        Some(_) => "",
+        None => " --channel NAME",
+    };
+    let notes = [
+        Some(match rule.rights {
+            Rights::Write => format!("To send: mles pub 'LINK'{channel} MESSAGE"),
+            Rights::Read | Rights::ReadWrite => format!(
+                "Anyone with the link can join, in a browser or with: mles talk 'LINK'{channel}"
+            ),
+        }),
+        (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
+        private_note(rule),
+        (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
+        (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
+        has_other_key.then(|| format!("The earlier keys of {who} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.")),
+        (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
+        is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
+        is_first.then(|| "Restart the server with mles restart: until then it does not use this file.".to_owned()),
+    ];
+    notes.into_iter().flatten().collect()
+}
+
+/// The file with the new line, if the server will find the line in it.
+pub(crate) fn with_line(
+    invitation: &Invitation,
+    before: &[u8],
+) -> Result<(Vec<u8>, KeyList), String> {
+    let Invitation {
+        file,
+        line,
+        shared_key,
+        ..
+    } = invitation;
+    let end = if before.contains(&b'\r') {
+        "\r\n"
+    } else {
+        "\n"
+    };
+    let start = match before.last() {
+        None => keys::HEADING,
+        Some(b'\n') => "",
+        Some(_) => end,
+    };
+    let addition = format!("{start}{line}{end}");
+    let parse = |bytes: &[u8]| KeyList::parse(&text::decode(bytes), shared_key.as_ref());
+    let mistake = |mistakes| keys::first_mistake(&keys::about(file, mistakes));
+    let count = match text::decode(before).trim_ascii() {
+        [] => 0,
+        _ => parse(before).map_err(mistake)?.lines.len(),
+    };
+    let after = [before, addition.as_bytes()].concat();
+    if after.len() as u64 > keys::BYTES_MAX || count == keys::LINES_MAX {
+        return Err(format!(
+            "'{}' is full: delete lines that are not used",
+            file.path.display()
+        ));
+    }
+    match parse(&after) {
+        Ok(list) if list.lines.len() == count + 1 && list.lines[count].1 == *line => {
+            Ok((after, list))
+        }
+        Ok(_) | Err(_) => Err(format!(
+            "a line can't be added to '{}': save it in UTF-8, with a line feed after each line",
+            file.path.display()
+        )),
+    }
+}
+
+/// Takes back what was appended, unless others have changed the file.
+fn undo(path: &Path, before: &[u8], after: &[u8], is_new: bool) -> Result<(), String> {
+    let mut file = LockedFile::open(path)?;
+    file.is_new = is_new;
+    match file.content() == after {
+        true => file.write(before),
+        false => Ok(()),
+    }
+}

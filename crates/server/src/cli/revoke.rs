@@ -1,0 +1,66 @@
+//! `mles revoke`.
+
+use std::ffi::OsString;
+
+use clap::Parser;
+use unicode_normalization::UnicodeNormalization;
+
+use super::Arguments;
+use super::shared::control::{self, Common, ControlCommand, ControlTask, KeysToRevoke};
+use super::shared::filter_names::unescape;
+use super::shared::key_file_location;
+use crate::config::Exit;
+use crate::config::layer::Env;
+
+/// Revoke the keys of a person or a device.
+///
+/// The command sets the expiry date of the keys to 1969-12-31 in the key file, and waits until the
+/// server has closed their sessions. Bound names stay reserved. Messages stay in the history; to
+/// delete them, use mles erase.
+///
+/// The exit status is 1 if the file was not changed, and 3 if the file was changed but no server
+/// has confirmed that it uses the new file.
+#[derive(Parser)]
+#[command(name = "mles revoke", verbatim_doc_comment)]
+pub(super) struct Revoke {
+    /// The first column of the key file.
+    #[arg(value_name = "WHO")]
+    who: String,
+
+    /// Revoke only the key on this line of the key file.
+    #[arg(long, value_name = "N")]
+    line: Option<usize>,
+
+    /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<OsString>,
+
+    /// Key file, if the configuration does not name one. You can also set MLES_KEYS.
+    #[arg(long, value_name = "FILE")]
+    keys: Option<OsString>,
+
+    #[command(flatten)]
+    common: Common,
+}
+
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
+    let given: Revoke = control::parse(args)?;
+    let task = given.task(env)?;
+    Ok(given.common.command(task, env))
+}
+
+impl Revoke {
+    fn task(&self, env: Env<'_>) -> Result<ControlTask, Exit> {
+        let (settings, _) = key_file_location::load(self.config.clone(), self.keys.clone(), env)?;
+        let no_file = "no key file is given: add --keys FILE with the server's key file, or --config FILE; \
+                       on a server without personal keys, use mles kick";
+        let file = settings.config.keys;
+        Ok(ControlTask::Revoke(KeysToRevoke {
+            file: file.ok_or_else(|| Exit::mistakes(&[no_file.to_owned()]))?,
+            shared_key: settings.config.key.read().unwrap_or_default(),
+            who: unescape(&self.who).nfc().collect(),
+            line: self.line,
+        }))
+    }
+}

@@ -1,0 +1,153 @@
+//! `mles setup`: plans the configuration of a closed server. Only `write` changes files.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use clap::Parser;
+use mles_common::io::text::{is_blank, unquoted};
+use unicode_normalization::UnicodeNormalization;
+
+use super::invite::{Invitation, invitation_for_operator};
+use super::shared::{arguments, key_file_location};
+use super::{Arguments, Failure};
+use crate::config::layer::Env;
+use crate::config::{Exit, Settings};
+use crate::keys::parse_who;
+use crate::program::banner::shell_word;
+use crate::tls::self_signed::data_directory;
+
+mod address;
+mod draft;
+mod installation;
+mod local_address;
+mod write;
+
+use draft::Draft;
+use installation::Installation;
+
+/// Set up a closed server. This command writes a configuration and a key file, and prints your own
+/// link and the command that starts the server.
+///
+/// The server admits only people whom you invite. It keeps messages for a year, allows private
+/// channels and pairing, and limits the send rate. Your key may moderate all channels.
+///
+/// If the files exist, the command only appends what they lack, so you can run it again. If it
+/// fails, it has changed nothing.
+#[derive(Parser)]
+#[command(name = "mles setup", verbatim_doc_comment)]
+pub(super) struct Options {
+    /// Address at which users reach the server. A public name such as example.org gets a
+    /// certificate from Let's Encrypt, whose terms you thereby accept. An IP address or a local
+    /// name such as nas.local gets a self-signed certificate. With localhost, only this machine can
+    /// connect. If the configuration names a certificate or a proxy, DOMAIN only appears in links.
+    /// [default: this machine's address in the local network]
+    #[arg(value_name = "DOMAIN", verbatim_doc_comment)]
+    domain: Option<String>,
+
+    /// Your name in the chat.
+    #[arg(short = 'u', long, value_name = "NAME")]
+    name: String,
+
+    /// Channel that your link opens.
+    #[arg(short, long, value_name = "NAME", default_value = "family")]
+    channel: Vec<String>,
+
+    /// Configuration file to write. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<PathBuf>,
+}
+
+/// What `mles setup` does.
+struct SetupCommand {
+    /// The configuration file.
+    path: PathBuf,
+    /// Its present content, which is empty for a missing file.
+    before: Vec<u8>,
+    /// Its new content.
+    after: Vec<u8>,
+    /// The keys of the appended settings.
+    added: Vec<&'static str>,
+    /// The operator's line and link.
+    invitation: Invitation,
+    /// What the operator should know about this server.
+    notes: Vec<String>,
+    /// The commands that start the server and invite a friend, with their introductions.
+    next_steps: Vec<String>,
+}
+
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    Ok(write::run(&load(args, env)?)?)
+}
+
+fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
+    let given: Options = arguments::parse(args)?;
+    let path = config_path(given.config, env)?;
+    let installation = Installation::of(&path, env);
+    let mut draft = Draft::read(&path, env)?;
+    address::add(&mut draft, given.domain.as_deref(), installation)?;
+    draft.add_features(installation)?;
+    let settings = draft.settings()?;
+    let invitation =
+        invitation_for_operator(label_for(&given.name), given.name, given.channel, &settings)
+            .map_err(error)?;
+    let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    if real(&invitation.file.path) == real(&path) {
+        return Err(error(
+            "the configuration can't also be the key file: name it mles.toml",
+        ));
+    }
+    let restart = installation::restart_options(&settings, &path, env);
+    Ok(SetupCommand {
+        notes: installation.notes(&settings, restart.is_some()),
+        next_steps: installation.next_steps(
+            std::env::args_os().next(),
+            &path,
+            &settings,
+            &invitation.link,
+            restart,
+            env,
+        ),
+        after: draft.content()?,
+        added: draft.added_keys(),
+        before: draft.before,
+        invitation,
+        path,
+    })
+}
+
+/// Warns an operator who has run `mles setup`, but starts an open server without that configuration.
+pub(crate) fn unused_config_warning(settings: &Settings, env: Env<'_>) -> Option<String> {
+    let path = data_directory(env)?.join("mles.toml");
+    let is_unused = settings.file.is_none() && !settings.config.has_keys() && path.exists();
+    is_unused.then(|| {
+        format!(
+            "this server requires no key, because it does not use the settings from mles setup; to use them, add --config {}",
+            shell_word(path.display().to_string())
+        )
+    })
+}
+
+fn config_path(given: Option<PathBuf>, env: Env<'_>) -> Result<PathBuf, Exit> {
+    let variable = env("MLES_CONFIG").filter(|path| !path.is_empty());
+    let path = given
+        .or(variable.map(PathBuf::from))
+        .or_else(|| key_file_location::default_config(env));
+    let path = path.ok_or_else(|| error("there is no home directory: add --config FILE"))?;
+    if let Some(hint) = mles_common::io::file::mistyped(&path).filter(|_| !path.exists()) {
+        return Err(error(format!("--config: '{}': {hint}", path.display())));
+    }
+    std::path::absolute(path).map_err(|why| error(format!("--config: {why}")))
+}
+
+/// Such as `alice-miller` for `Alice Miller`.
+fn label_for(name: &str) -> String {
+    let name = String::from_iter(unquoted(name).nfc()).to_lowercase();
+    let words = name.split(|c: char| is_blank(c) || c.is_ascii_punctuation());
+    let label = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
+    parse_who(&label).map_or_else(|_| "operator".to_owned(), |_| label)
+}
+
+fn error(line: impl Into<String>) -> Exit {
+    Exit::mistakes(&[line.into()])
+}

@@ -1,0 +1,174 @@
+//! A configuration file, and the settings that `mles setup` wants to append to it.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use mles_common::io::file::NamedFile;
+use mles_common::io::text;
+
+use super::error;
+use super::installation::Installation;
+use crate::config::Settings;
+use crate::config::document::Document;
+use crate::config::exit::Exit;
+use crate::config::kind::Kind;
+use crate::config::layer::Env;
+use crate::config::settings;
+use crate::config::units::show_size;
+use crate::{encoded_text, keys, memory};
+
+const HEADING: &str = "# Settings of the Mles server. mles --help lists all settings, and mles restart applies changes.\n";
+
+pub(super) struct Draft<'a> {
+    pub(super) path: PathBuf,
+    pub(super) before: Vec<u8>,
+    written: Document,
+    added: Vec<Addition>,
+    env: Env<'a>,
+}
+
+struct Addition {
+    key: &'static str,
+    value: String,
+    comment: &'static str,
+}
+
+impl<'a> Draft<'a> {
+    pub(super) fn read(path: &Path, env: Env<'a>) -> Result<Self, Exit> {
+        if path.exists() && !path.is_file() {
+            return Err(error(format!(
+                "--config: '{}' is not a file: give a name such as mles.toml",
+                path.display()
+            )));
+        }
+        let before = match path.exists() {
+            true => NamedFile::new("--config", path)
+                .read(keys::BYTES_MAX)
+                .map_err(error)?,
+            false => Vec::new(),
+        };
+        Ok(Self {
+            path: path.to_owned(),
+            written: Document::parse(&text::decode(&before), path),
+            before,
+            added: Vec::new(),
+            env,
+        })
+    }
+
+    /// Whether the operator has set this, in the file or in a variable.
+    pub(super) fn is_given(&self, key: &str) -> bool {
+        self.written.contains(key)
+            || (self.env)(&settings::get(key).variable()).is_some_and(|value| !value.is_empty())
+    }
+
+    /// Appends a setting, unless the file has it.
+    pub(super) fn add(&mut self, key: &'static str, value: impl ToString, comment: &'static str) {
+        if !self.written.contains(key) {
+            self.added.push(Addition {
+                key,
+                value: value.to_string(),
+                comment,
+            });
+        }
+    }
+
+    pub(super) fn add_features(&mut self, installation: Installation) -> Result<(), Exit> {
+        let config = self.settings()?.config;
+        // Even a key file from MLES_KEYS is written, so that the server is closed without that variable.
+        let keys = config
+            .keys
+            .and_then(|file| std::path::absolute(file.path).ok());
+        self.add(
+            "keys",
+            keys.unwrap_or_else(|| "keys".into()).display(),
+            "Admit only the keys in this file. mles invite adds a key.",
+        );
+        self.add(
+            "private-channels",
+            100,
+            "Let each user pair devices, and create this many private channels.",
+        );
+        self.add(
+            "send-rate",
+            "120/m,256MiB/h",
+            "Slow down a key that sends more than this, such as a looping script.",
+        );
+        // On an existing server, a limit could shrink the history, or refuse messages that clients rely on.
+        if self.before.is_empty() && !self.is_given("memory") {
+            self.add("memory", show_size(memory::for_new_server()), "Use at most this much memory. The largest message and the number of sessions follow from it.");
+            // Variables may ask for more.
+            if self.settings().is_err() {
+                self.added.pop();
+            }
+        }
+        if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
+            self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");
+            // An existing server may already have its history in the data directory.
+            if installation == Installation::Manual
+                && self.before.is_empty()
+                && config.history_file.is_none()
+            {
+                self.add(
+                    "history-file",
+                    "history.db",
+                    "The database that stores the messages.",
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// The settings of a server that reads the new file.
+    pub(super) fn settings(&self) -> Result<Settings, Exit> {
+        let mut args = vec![OsString::from("mles")];
+        if !self.before.is_empty() {
+            args.extend(["--config".into(), self.path.clone().into()]);
+        }
+        for Addition { key, value, .. } in &self.added {
+            args.push(format!("--{key}").into());
+            args.push(match settings::get(key).kind == Kind::File(1) {
+                true => self.path.with_file_name(value).into(),
+                false => value.into(),
+            });
+        }
+        let env = |name: &str| (self.env)(name).filter(|_| name != "MLES_CONFIG");
+        Settings::load(args.into_iter(), &env, &|_| Vec::new())
+    }
+
+    pub(super) fn added_keys(&self) -> Vec<&'static str> {
+        self.added.iter().map(|addition| addition.key).collect()
+    }
+
+    /// The bytes of the new file.
+    pub(super) fn content(&self) -> Result<Vec<u8>, Exit> {
+        let mut lines = String::from(if self.before.is_empty() { HEADING } else { "" });
+        for Addition {
+            key,
+            value,
+            comment,
+        } in &self.added
+        {
+            // TOML reads the strings of JSON.
+            let value = match value.parse::<u16>() {
+                Ok(_) => value.clone(),
+                Err(_) => serde_json::json!(value).to_string(),
+            };
+            lines += &format!("\n# {comment}\n{key} = {value}\n");
+        }
+        let content = encoded_text::append(&self.before, &lines);
+        let read = Document::parse(&text::decode(&content), &self.path);
+        match !read.damaged
+            && self
+                .added
+                .iter()
+                .all(|addition| read.contains(addition.key))
+        {
+            true => Ok(content),
+            false => Err(error(format!(
+                "settings can't be added to '{}': save it in UTF-8, with a line feed after each line",
+                self.path.display()
+            ))),
+        }
+    }
+}

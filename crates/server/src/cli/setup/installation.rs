@@ -1,0 +1,183 @@
+//! Tells the operator how to continue after `mles setup`, which depends on how the program is installed.
+
+use std::ffi::{OsStr, OsString};
+use std::path::Path;
+
+use mles_common::client::link::Link;
+use mles_common::io::address::Address;
+use mles_sansio::access::Channels;
+
+use crate::cli::shared::key_file_location::{SERVICE_CONFIG, default_config};
+use crate::cli::shared::server_location::{SERVICE_DIRECTORY, ServerLocation};
+use crate::config::KeySource;
+use crate::config::Settings;
+use crate::config::layer::Env;
+use crate::config::variables::IMAGE_VARIABLE;
+use crate::control::Client;
+use crate::keys::patterns;
+use crate::program::{banner, listen};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Installation {
+    /// The service of the Debian package or the tarball.
+    Service,
+    /// One of our images.
+    Container,
+    /// The operator starts the program.
+    Manual,
+}
+
+/// Where systemd finds the service.
+const UNIT_DIRECTORIES: [&str; 3] = ["/lib", "/usr/local/lib", "/etc"];
+
+impl Installation {
+    pub(super) fn of(config: &Path, env: Env<'_>) -> Self {
+        let has_unit = |directory| {
+            Path::new(directory)
+                .join("systemd/system/mles.service")
+                .exists()
+        };
+        if env(IMAGE_VARIABLE).is_some() {
+            Self::Container
+        } else if config == Path::new(SERVICE_CONFIG) && UNIT_DIRECTORIES.into_iter().any(has_unit)
+        {
+            Self::Service
+        } else {
+            Self::Manual
+        }
+    }
+
+    pub(super) fn notes(self, settings: &Settings, is_running: bool) -> Vec<String> {
+        let config = &settings.config;
+        let is_self_signed = config.local_mode()
+            && config.behind_proxy.plain.is_empty()
+            && config.behind_proxy.trusted.is_empty();
+        let notes = [
+            (
+                config.acme.is_some(),
+                "To get its certificate, the server must be reachable from the Internet on TCP port 443. By starting it, you accept the terms of the certificate authority.",
+            ),
+            (
+                is_self_signed,
+                "The certificate is self-signed, so each browser warns once. Notifications, iPhones and iPads require a trusted certificate.",
+            ),
+            (
+                config.key != KeySource::None,
+                "warning: the shared key stays valid, and allows all channels",
+            ),
+            (
+                settings.private_channels == 0,
+                "warning: private-channels is 0, so invited users can't pair devices or create private channels",
+            ),
+            (
+                settings.archive.retentions.keeps_nothing(),
+                "warning: this server has no archive, so it forgets older messages",
+            ),
+        ];
+        let mut notes = Vec::from_iter(
+            notes
+                .into_iter()
+                .filter(|(applies, _)| *applies)
+                .map(|(_, note)| note.to_owned()),
+        );
+        if self == Self::Manual && !is_running {
+            notes.extend(
+                listen::advice_before_start(config).map(|advice| format!("warning: {advice}")),
+            );
+        }
+        notes
+    }
+
+    /// `restart` contains the options that select the running server, if there is one.
+    pub(super) fn next_steps(
+        self,
+        program: Option<OsString>,
+        path: &Path,
+        settings: &Settings,
+        link: &Link,
+        restart: Option<String>,
+        env: Env<'_>,
+    ) -> Vec<String> {
+        let config = format!(" --config {}", quoted(path));
+        let mles = match self {
+            Self::Service => "sudo mles".to_owned(),
+            Self::Container => "docker exec -it mles mles".to_owned(),
+            Self::Manual => banner::program(program),
+        };
+        let introduction = match restart {
+            Some(_) => "The server uses its previous settings until you restart it:",
+            None => "Start the server:",
+        };
+        let start = match (restart, self) {
+            (Some(options), _) => format!("{mles} restart{options}"),
+            (None, Self::Service) => "sudo systemctl restart mles".to_owned(),
+            (None, Self::Container) => docker_run(path, settings, link) + &config,
+            (None, Self::Manual) => format!("{mles}{config}"),
+        };
+        let is_default = default_config(env).as_deref() == Some(path);
+        let config = if is_default { "" } else { &config };
+        let channel = quoted(patterns::write(&Channels::One(
+            link.channel.as_deref().unwrap_or("family").into(),
+        )));
+        let is_bob = link
+            .name
+            .as_ref()
+            .is_some_and(|name| name.eq_ignore_ascii_case("Bob"));
+        let friend = if is_bob {
+            "carol --name Carol"
+        } else {
+            "bob --name Bob"
+        };
+        vec![
+            introduction.to_owned(),
+            format!("    {start}"),
+            "Then open your link, and invite a friend:".to_owned(),
+            format!("    {mles} invite {friend} --channel {channel}{config}"),
+        ]
+    }
+}
+
+/// The options of `mles restart`, if a server is running with this configuration file.
+pub(super) fn restart_options(settings: &Settings, path: &Path, env: Env<'_>) -> Option<String> {
+    let path = path.canonicalize().ok()?;
+    let config_of = |server: &Client| {
+        Path::new(&server.status().ok()?.config?)
+            .canonicalize()
+            .ok()
+    };
+    let servers = Client::find_all(&ServerLocation::default().resolve_with(settings, env));
+    let server = servers
+        .iter()
+        .find(|server| config_of(server).as_ref() == Some(&path))?;
+    Some(match servers.len() == 1 && settings.control.is_none() {
+        true => String::new(),
+        false => format!(" --control {}", quoted(server.socket())),
+    })
+}
+
+fn docker_run(path: &Path, settings: &Settings, link: &Link) -> String {
+    let inner = settings.config.listen.addresses()[0].port();
+    let address = Address::parse_typed(&link.address).ok();
+    let outer = address
+        .as_ref()
+        .and_then(|address| address.uri.port_u16())
+        .unwrap_or(443);
+    let is_local =
+        address.is_some_and(|address| matches!(&*address.name.to_str(), "localhost" | "127.0.0.1"));
+    let interface = if is_local { "127.0.0.1:" } else { "" };
+    let mut volumes = format!("--volume mles:{SERVICE_DIRECTORY}");
+    if let Some(directory) = path
+        .parent()
+        .filter(|_| !path.starts_with(SERVICE_DIRECTORY))
+    {
+        volumes += &format!(" --volume {0}:{0}", quoted(directory));
+    }
+    format!(
+        "docker run --detach --name mles --restart unless-stopped --publish {interface}{outer}:{inner} {volumes} mles"
+    )
+}
+
+/// A word for a shell.
+fn quoted(word: impl AsRef<OsStr>) -> String {
+    banner::shell_word(word.as_ref().to_string_lossy().into_owned())
+}

@@ -1,0 +1,175 @@
+//! `mles setup`: writes the key file and the configuration, or neither.
+
+use std::fs::{self, DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::Path;
+use std::process::ExitCode;
+
+use mles_common::io::text;
+use mles_sansio::access::Rule;
+
+use super::SetupCommand;
+use crate::cli::invite::Invitation;
+use crate::cli::invite::add::{print_link, with_line};
+use crate::cli::shared::locked_file::{LockedFile, explain};
+use crate::cli::shared::terminal::say;
+use crate::cli::shared::{key_file, qr_code};
+use crate::keys::replace::new_key;
+use crate::keys::{self, KeyList, Line};
+
+/// Only the link goes to stdout.
+pub(super) fn run(command: &SetupCommand) -> Result<ExitCode, String> {
+    let missing = Vec::from_iter(
+        command
+            .path
+            .ancestors()
+            .skip(1)
+            .take_while(|directory| !directory.exists()),
+    );
+    let done = create_directories(&missing).and_then(|()| write_files(command));
+    if done.is_err() {
+        for directory in missing {
+            let _ = fs::remove_dir(directory); // The first error is reported.
+        }
+    }
+    done.map(|()| ExitCode::SUCCESS)
+}
+
+fn create_directories(missing: &[&Path]) -> Result<(), String> {
+    missing.first().map_or(Ok(()), |directory| {
+        let mode = if directory.starts_with("/etc") {
+            0o755
+        } else {
+            0o700
+        };
+        DirBuilder::new()
+            .recursive(true)
+            .mode(mode)
+            .create(directory)
+            .map_err(|error| explain(directory, &error))
+    })
+}
+
+fn write_files(command: &SetupCommand) -> Result<(), String> {
+    let SetupCommand {
+        path, invitation, ..
+    } = command;
+    let mut config = LockedFile::open_or_create(path)?;
+    if config.content() != command.before {
+        return Err(format!(
+            "another program has just changed '{}': run this command again",
+            path.display()
+        ));
+    }
+    let mut keys = LockedFile::open_or_create(&invitation.file.path)?;
+    if config.is_new {
+        // It contains no secret, and a service must read it.
+        fs::set_permissions(path, Permissions::from_mode(0o644))
+            .map_err(|error| explain(path, &error))?;
+    }
+    if keys.is_new {
+        key_file::give_to_service(&invitation.file.path);
+    }
+    let before = keys.content().to_vec();
+    let valid = valid_rules(invitation, &before)?;
+    let (rule, after) = operator_key(invitation, &valid, &before)?;
+    let link = invitation.link_for(&rule);
+    // After a crash between the two writes, a second run finds the key, and completes the configuration.
+    keys.write(&after)?;
+    let done = config.write(&command.after).and_then(|()| {
+        qr_code::show(&link);
+        print_link(&link).map_err(|error| format!("{error}; nothing was changed"))
+    });
+    if let Err(error) = done {
+        return Err(
+            match config
+                .write(&command.before)
+                .and_then(|()| keys.write(&before))
+            {
+                Ok(()) => error,
+                Err(_) => format!(
+                    "the setup has failed, and can't be undone: check the disk of '{}', and run this command again",
+                    path.display()
+                ),
+            },
+        );
+    }
+    say("This link is yours. Keep it secret, because its key may moderate.");
+    say("");
+    say(&match &command.added[..] {
+        [] => format!("'{}' already contains all settings.", path.display()),
+        added => format!("Added to '{}': {}", path.display(), added.join(", ")),
+    });
+    let action = if after == before {
+        "Found in"
+    } else {
+        "Added to"
+    };
+    say(&format!(
+        "{action} '{}': {}",
+        invitation.file.path.display(),
+        Line(rule).explain(0)
+    ));
+    for open in valid.into_iter().filter(|rule| rule.key.is_none()) {
+        say(&format!(
+            "warning: the key file still admits strangers: {}",
+            Line(open).explain(0)
+        ));
+    }
+    for line in command
+        .notes
+        .iter()
+        .chain([&String::new()])
+        .chain(&command.next_steps)
+    {
+        say(line);
+    }
+    Ok(())
+}
+
+fn valid_rules(invitation: &Invitation, content: &[u8]) -> Result<Vec<Rule>, String> {
+    let text = text::decode(content);
+    if text.trim_ascii().is_empty() {
+        return Ok(Vec::new());
+    }
+    let list = KeyList::parse(&text, invitation.shared_key.as_ref());
+    let list =
+        list.map_err(|errors| keys::first_mistake(&keys::about(&invitation.file, errors)))?;
+    let now = key_file::now();
+    Ok(list
+        .lines
+        .into_iter()
+        .map(|(_, Line(rule))| rule)
+        .filter(|rule| !rule.is_expired(now))
+        .collect())
+}
+
+/// The operator's rule, and a key file that contains it.
+fn operator_key(
+    invitation: &Invitation,
+    valid: &[Rule],
+    content: &[u8],
+) -> Result<(Rule, Vec<u8>), String> {
+    let wanted = &invitation.line.0;
+    if let Some(rule) = valid
+        .iter()
+        .find(|rule| rule.name == wanted.name && rule.may_moderate)
+    {
+        return Ok((rule.clone(), content.to_vec()));
+    }
+    if let Some(other) = valid
+        .iter()
+        .find(|rule| rule.name == wanted.name || rule.who == wanted.who)
+    {
+        return Err(format!(
+            "'{}' already contains a key of {}: choose another --name, or give that line +moderate and name={}",
+            invitation.file.path.display(),
+            other.who,
+            wanted.name.as_deref().unwrap_or_default()
+        ));
+    }
+    let mut invitation = invitation.clone();
+    invitation.line.0.key = new_key()?;
+    let (content, _) = with_line(&invitation, content)?;
+    Ok((invitation.line.0, content))
+}

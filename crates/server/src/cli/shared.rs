@@ -1,0 +1,15 @@
+//! What several commands have in common.
+
+pub(crate) mod arguments;
+pub(crate) mod brief_help;
+pub(crate) mod client;
+pub(crate) mod control;
+pub(crate) mod filter_names;
+pub(crate) mod hyphens;
+pub mod key_file;
+pub(crate) mod key_file_location;
+pub mod locked_file;
+pub mod progress;
+pub mod qr_code;
+pub(crate) mod server_location;
+pub mod terminal;

@@ -1,0 +1,147 @@
+//! Parses any of our command lines, and explains common errors in one line.
+
+use std::ffi::OsString;
+use std::sync::OnceLock;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgMatches, Command, CommandFactory, Parser};
+
+use super::hyphens;
+use crate::config::exit::{Exit, refuse_in};
+
+/// Has `--version` say this of the program, which knows the commit that it was built from. For the first line of `main`:
+/// with the commit in this library, each one would have it built again.
+pub fn version_is(version: &'static str) {
+    // A program has one version: saying it twice changes nothing.
+    let _ = VERSION.set(version);
+}
+
+static VERSION: OnceLock<&str> = OnceLock::new();
+
+/// The command line of a command, which begins after its name.
+pub(crate) fn of<T: CommandFactory>() -> Command {
+    let command = T::command().version(env!("CARGO_PKG_VERSION"));
+    command.no_binary_name(true).next_line_help(true)
+}
+
+/// Splits a command line.
+///
+/// # Errors
+/// The text and the exit code for `--help`, `--version` or an invalid command line.
+pub(crate) fn parse<T: Parser>(arguments: impl Iterator<Item = OsString>) -> Result<T, Exit> {
+    let matches = matches(of::<T>(), arguments)?;
+    T::from_arg_matches(&matches).map_err(|error| exit(&error, &of::<T>()))
+}
+
+/// Like [`parse`]. The values of the options in `names` may begin with a hyphen.
+pub(crate) fn parse_with_names<T: Parser>(
+    arguments: impl Iterator<Item = OsString>,
+    names: &[&str],
+) -> Result<T, Exit> {
+    parse(hyphens::join_values(arguments, names, of::<T>()))
+}
+
+pub(crate) fn matches(
+    command: Command,
+    arguments: impl IntoIterator<Item = OsString>,
+) -> Result<ArgMatches, Exit> {
+    let arguments = Vec::from_iter(arguments);
+    refuse_in(&arguments)?;
+    let version = VERSION.get().unwrap_or(&env!("CARGO_PKG_VERSION"));
+    let mut command = command.version(*version);
+    let matches = command.try_get_matches_from_mut(arguments);
+    matches.map_err(|error| exit(&error, &command))
+}
+
+/// What the program prints at its end for this reason. `command` has found the error.
+fn exit(error: &clap::Error, command: &Command) -> Exit {
+    let has_channel = command.get_arguments().any(|it| it.get_id() == "channel");
+    if error.use_stderr() {
+        let known = wrong_word(error, has_channel).or_else(|| wrong_command(error, command));
+        return Exit::mistakes(&[without_key(known.unwrap_or_else(|| {
+            let text = error.render().to_string();
+            one_line(&text) + "; --help lists the options"
+        }))]);
+    }
+    Exit {
+        code: 0,
+        stdout: error.render().to_string().trim_end().to_owned() + "\n",
+        stderr: String::new(),
+    }
+}
+
+/// A message without the keys of links that it repeats.
+fn without_key(message: String) -> String {
+    let mut parts = message.split("key=");
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |text, part| {
+        match text.ends_with(['#', '&', '?', ';']) {
+            true => text + "key=…" + part.trim_start_matches(|c| !matches!(c, '&' | '\'' | ' ')),
+            false => text + "key=" + part,
+        }
+    })
+}
+
+/// What is wrong with an unknown word, if it is a common mistake.
+fn wrong_word(error: &clap::Error, has_channel: bool) -> Option<String> {
+    let mut kinds = [ContextKind::InvalidSubcommand, ContextKind::InvalidArg].into_iter();
+    let ContextValue::String(word) = kinds.find_map(|kind| error.get(kind))? else {
+        return None;
+    };
+    let name = word.trim_start_matches(['—', '–', '−', '‐', '‑']);
+    if name.len() < word.len() {
+        let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
+        return Some(format!(
+            "'{word}' begins with a typographic dash: write {hyphens}{}",
+            name.trim_start_matches('-')
+        ));
+    }
+    let is_surplus = error.kind() == ErrorKind::UnknownArgument && !word.starts_with('-');
+    (has_channel && is_surplus).then(|| {
+        format!("unexpected argument '{word}' found: write --channel before the name of a channel, and quotes around a text with spaces")
+    })
+}
+
+/// What is wrong with a word that stands where a command would, if that is the mistake.
+fn wrong_command(error: &clap::Error, program: &Command) -> Option<String> {
+    let ContextValue::String(word) = error.get(ContextKind::InvalidSubcommand)? else {
+        return None;
+    };
+    let is_command = |command: &Command| command.get_name() == word;
+    if error.kind() == ErrorKind::ArgumentConflict {
+        return Some(match program.get_subcommands().any(is_command) {
+            true => format!("'{word}' has to come first: the options before it are the server's"),
+            false => format!(
+                "unexpected argument '{word}' found: a value with spaces needs quotes; --help lists the options"
+            ),
+        });
+    }
+    if word.contains("://") {
+        return Some("an address needs a command: mles talk 'LINK', or pub or sub".to_owned());
+    }
+    let similar = match error.get(ContextKind::SuggestedSubcommand) {
+        Some(ContextValue::Strings(similar)) => similar.last(),
+        Some(_) | None => None,
+    };
+    let similar = similar.map_or_else(String::new, |name| format!(", did you mean {name}?"));
+    Some(format!(
+        "there is no command '{word}'{similar}; -h lists the commands"
+    ))
+}
+
+/// clap's first line and its tips, without the usage that follows.
+fn one_line(rendered: &str) -> String {
+    let mut lines = rendered.lines().map(str::trim);
+    let first = lines.next().unwrap_or_default();
+    let mut line = first.strip_prefix("error: ").unwrap_or(first).to_owned();
+    if line.ends_with(':') {
+        // What is missing stands in lines of its own.
+        let missing: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
+        line = format!("{line} {}", missing.join(", "));
+    }
+    for tip in lines.filter_map(|line| line.strip_prefix("tip: ")) {
+        line.push_str("; ");
+        line.push_str(tip);
+    }
+    line
+}

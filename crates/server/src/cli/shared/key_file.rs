@@ -1,0 +1,62 @@
+//! What the commands that change the key file have in common.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{PermissionsExt, chown};
+use std::path::Path;
+use std::process::ExitCode;
+
+use mles_common::io::clock::Clock;
+use mles_common::io::file::NamedFile;
+use mles_common::io::text;
+
+use super::locked_file::LockedFile;
+use super::terminal::say;
+use crate::control::{Client, Location};
+use crate::keys;
+use crate::keys::edit::KeyText;
+
+/// The time in microseconds since 1970.
+pub(crate) fn now() -> u64 {
+    Clock::new().now().unix
+}
+
+/// The first error in the file, if it has any.
+pub fn first_error(file: &NamedFile, text: &KeyText<'_>) -> Option<String> {
+    (!text.errors.is_empty()).then(|| keys::first_mistake(&keys::about(file, text.errors.clone())))
+}
+
+/// Explains what an error in the file means for the server.
+pub fn warn_of_error(error: Option<&str>) {
+    if let Some(error) = error {
+        say(&format!(
+            "warning: {error}; until you fix the file, the server only removes access, and cannot restart"
+        ));
+    }
+}
+
+/// Waits until the server uses the file. Returns false after a warning.
+pub(crate) fn confirm(server: &Location, file: &LockedFile) -> bool {
+    let reloaded =
+        Client::find(server).and_then(|server| server.reload_keys(&text::decode(file.content())));
+    reloaded
+        .inspect_err(|why| {
+            say(&format!(
+                "warning: no server has confirmed the change: {why}"
+            ))
+        })
+        .is_ok()
+}
+
+/// The exit status after the file was changed.
+pub(crate) fn status(has_full_effect: bool) -> ExitCode {
+    ExitCode::from(if has_full_effect { 0 } else { 3 })
+}
+
+/// Lets the packaged service read a new file among its settings.
+pub(crate) fn give_to_service(path: &Path) -> Option<()> {
+    path.canonicalize().ok()?.strip_prefix("/etc/mles").ok()?;
+    let groups = fs::read_to_string("/etc/group").ok()?;
+    let entry = groups.lines().find_map(|line| line.strip_prefix("mles:"))?;
+    chown(path, None, Some(entry.split(':').nth(1)?.parse().ok()?)).ok()?;
+    fs::set_permissions(path, Permissions::from_mode(0o640)).ok()
+}

@@ -1,0 +1,48 @@
+//! The options with which a command finds the control socket of a running server.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::Args;
+
+use crate::config::Settings;
+use crate::config::layer::Env;
+use crate::control::Location;
+use crate::tls::self_signed::data_directory;
+
+// A doc comment would replace the description of each command that uses this.
+#[derive(Args, Default)]
+pub(crate) struct ServerLocation {
+    /// Use the server on this port, if several servers are running.
+    #[arg(short, long, value_name = "PORT", conflicts_with = "control")]
+    port: Option<u16>,
+
+    /// Use this control socket, if the server was started with --control. MLES_CONTROL also sets it.
+    #[arg(long, value_name = "FILE")]
+    control: Option<PathBuf>,
+}
+
+impl ServerLocation {
+    /// Without an option, the socket in the server's settings counts.
+    pub(crate) fn resolve_with(mut self, settings: &Settings, env: Env<'_>) -> Location {
+        if self.port.is_none() && self.control.is_none() {
+            self.control.clone_from(&settings.control);
+        }
+        self.resolve(env)
+    }
+
+    pub(crate) fn resolve(self, env: &dyn Fn(&str) -> Option<OsString>) -> Location {
+        let port = self.port;
+        let variable = env("MLES_CONTROL").filter(|path| port.is_none() && !path.is_empty());
+        if let Some(path) = self.control.or(variable.map(PathBuf::from)) {
+            return Location::Socket(path);
+        }
+        let mut directories = Vec::from_iter(data_directory(env));
+        directories.push(SERVICE_DIRECTORY.into());
+        directories.dedup();
+        Location::Search { directories, port }
+    }
+}
+
+/// The data directory of the packaged service.
+pub(crate) const SERVICE_DIRECTORY: &str = "/var/lib/mles";

@@ -6,13 +6,13 @@
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `files` | payloads that are stored apart |
-//! | `payloads` | turns messages whose files are missing into stubs |
+//! | `payload_file`, `payloads` | verifies those files, and turns messages without an intact file into stubs |
 //! | `figures` | measures the archive for `mles status` |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
 //! | `read` | implements the core's `Rows`, on the connections of `readers` |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mles_sansio::history::Deletion;
 use mles_sansio::{DateCorrection, Name};
@@ -32,6 +32,7 @@ pub(crate) mod figures;
 pub(crate) mod files;
 mod guard;
 mod insert;
+pub(crate) mod payload_file;
 mod payloads;
 pub(crate) mod read;
 pub(crate) mod readers;
@@ -44,6 +45,7 @@ pub(crate) mod write;
 
 pub(crate) use crate::history::location::folder_of;
 use files::{FileId, Files};
+use payload_file::Flaw;
 use upkeep::Upkeep;
 use write::Tables;
 
@@ -56,7 +58,7 @@ pub(crate) struct Archive {
     pub(crate) files: Files,
     upkeep: Upkeep,
     /// The payloads that are known to be missing.
-    missing: BTreeSet<FileId>,
+    missing: BTreeMap<FileId, Flaw>,
     pub(crate) omissions: Omissions,
 }
 
@@ -82,7 +84,8 @@ pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
         connection.execute_batch(SCHEMA)?;
     }
     connection.execute_batch(senders::TABLE)?;
-    checksum::add_column(connection, "archived")
+    checksum::add_column(connection, "archived")?;
+    payload_file::add_column(connection)
 }
 
 impl Archive {
@@ -102,7 +105,7 @@ impl Archive {
             files,
             upkeep: Upkeep::default(),
             omissions: Omissions::default(),
-            missing: BTreeSet::new(),
+            missing: BTreeMap::new(),
         };
         archive.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
@@ -135,6 +138,8 @@ impl Archive {
         self.omissions
             .restored
             .append(&mut tables.omissions.restored);
+        self.missing
+            .extend(tables.stubs.drain(..).map(|file| (file, Flaw::Missing)));
         self.upkeep.grow(tables.finish()?);
         Ok(result)
     }

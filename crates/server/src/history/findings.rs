@@ -1,11 +1,12 @@
 //! Passes the damage that readers and the daily check find to the writer, which repairs it.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use mles_common::io::thread::lock;
 
 use super::archive::files::FileId;
+use super::archive::payload_file::{PayloadFile, Verdict};
 use super::counters::HistoryFile;
 use super::database::Trouble;
 use super::queue::Queue;
@@ -13,8 +14,8 @@ use super::queue::Queue;
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
     writer: OnceLock<(Arc<Queue>, Arc<HistoryFile>)>,
-    /// Payload files that may not be as their rows say.
-    payloads: Mutex<BTreeSet<FileId>>,
+    /// Payload files about which the writer has to learn something.
+    payloads: Mutex<BTreeMap<FileId, (PayloadFile, Verdict)>>,
 }
 
 impl Findings {
@@ -43,18 +44,19 @@ impl Findings {
         }
     }
 
-    pub(crate) fn doubt_payload(&self, file: FileId) {
+    pub(crate) fn note_payload(&self, file: PayloadFile, verdict: Verdict) {
         let mut payloads = lock(&self.payloads);
-        if payloads.insert(file) && payloads.len() == 1 {
+        if payloads.insert(file.id, (file, verdict)).is_none() && payloads.len() == 1 {
             drop(payloads);
             self.wake_writer();
         }
     }
 
-    pub(crate) fn take_payloads(&self, most: usize) -> Vec<FileId> {
+    pub(crate) fn take_payloads(&self, most: usize) -> Vec<(PayloadFile, Verdict)> {
         let mut payloads = lock(&self.payloads);
         std::iter::from_fn(|| payloads.pop_first())
             .take(most)
+            .map(|(_, finding)| finding)
             .collect()
     }
 

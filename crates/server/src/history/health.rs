@@ -51,7 +51,9 @@ pub(crate) struct Figures {
     /// Holes of expired messages do not count.
     pub(crate) holes: u64,
     pub(crate) missing_payloads: u64,
-    /// Whether a payload file has disappeared recently.
+    /// Some of those files, each with its flaw.
+    pub(crate) named_payloads: Vec<String>,
+    /// Whether a payload file has become unusable recently.
     pub(crate) has_lost_payloads: bool,
     /// Whether the limit has deleted something recently, and was not raised since.
     pub(crate) was_full: bool,

@@ -164,7 +164,7 @@ impl Services {
     /// Runs the daily check of the file now.
     pub fn check_file(&self) {
         let folder = super::archive::folder_of(&self.counters.health().path);
-        let _ = super::salvage::check::check(&self.readers, &folder, true); // The readers report every error.
+        let _ = super::salvage::check::check(&self.readers, &folder, true, 0); // The readers report every error.
     }
 
     /// The node's next request for the archive.

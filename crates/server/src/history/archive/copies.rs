@@ -5,7 +5,9 @@ use mles_sansio::{EntryId, Name, Record};
 use rusqlite::{Connection, OptionalExtension};
 
 use super::Archive;
+use super::files::{FileId, unless_missing};
 use super::insert::Apart;
+use super::payload_file::PayloadFile;
 use super::read::Channel;
 use super::write::{ROW_COST, Tables, key};
 use crate::history::database::Trouble;
@@ -18,16 +20,16 @@ impl Archive {
         copies: Copies,
     ) -> Result<Merge, Trouble> {
         let name = copies.channel.clone();
-        let merge = copies.merge(&Channel::open(connection, &self.files.folder, &name)?)?;
+        let mut merge = copies.merge(&Channel::open(connection, &self.files.folder, &name)?)?;
         if !merge.is_empty() {
-            self.with_tables(connection, |tables| tables.merge(&merge))?;
+            self.with_tables(connection, |tables| tables.merge(&mut merge))?;
         }
         Ok(merge)
     }
 }
 
 impl Tables<'_> {
-    fn merge(&mut self, merge: &Merge) -> Result<(), Trouble> {
+    fn merge(&mut self, merge: &mut Merge) -> Result<(), Trouble> {
         let channel = self.channel(&merge.channel)?;
         let mut whole = Vec::with_capacity(merge.messages.len());
         for message in &merge.messages {
@@ -42,14 +44,18 @@ impl Tables<'_> {
                     Some(Apart {
                         size: stub.size,
                         has_file: false,
+                        checksum: None,
                     }),
                 )?,
                 None => whole.push(stored),
             }
         }
         self.insert_all(&Vec::from_iter(&whole))?;
-        for record in &merge.payloads {
-            self.restore_payload(channel, &merge.channel, record)?;
+        for record in std::mem::take(&mut merge.payloads) {
+            if self.make_way_for(channel, &record)? {
+                self.restore_payload(channel, &merge.channel, &record)?;
+                merge.payloads.push(record);
+            }
         }
         for &id in &merge.filled {
             self.execute(
@@ -61,6 +67,17 @@ impl Tables<'_> {
             .holes
             .iter()
             .try_for_each(|(kind, end)| self.insert_hole(channel, *kind, end.id, end.ts as i64))
+    }
+
+    /// Removes the flawed file that a peer's copy replaces. Returns false if the copy is altered too, or if the file stays.
+    fn make_way_for(&self, channel: i64, copy: &Record) -> Result<bool, Trouble> {
+        let id = FileId(channel, copy.id());
+        let folder = &self.files.folder;
+        let file = PayloadFile::find_even_if_lost(self.connection, id)?;
+        Ok(file.is_none_or(|file| {
+            file.is_matched_by(&copy.frame.payload, folder)
+                && unless_missing(std::fs::remove_file(folder.join(id.name()))).is_ok()
+        }))
     }
 
     pub(super) fn restore_payload(

@@ -1,18 +1,22 @@
 //! Measures the archive for `mles status` and the metrics. The table `guard` remembers losses across restarts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rusqlite::{Connection, OptionalExtension};
 
 use super::Archive;
 use super::files::FileId;
+use super::payload_file::Flaw;
 use super::write::key;
 use crate::history::database::Trouble;
 use crate::history::health::{Figures, Salvaged};
 
 /// A loss that leaves the operator nothing to remove causes a warning for this long.
 const RECENT: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// Limit on the payload files that the status names.
+const NAMED_MAX: usize = 5;
 
 /// When the size limit last deleted something, and that limit.
 pub(super) const FULL_AT: &str = "full_at";
@@ -67,6 +71,7 @@ impl Archive {
             limit,
             holes: holes.query_row([], |row| row.get::<_, i64>(0))? as u64,
             missing_payloads: self.missing.len() as u64,
+            named_payloads: name_some(&self.missing),
             has_lost_payloads: is_recent(PAYLOAD_LOST_AT)?,
             was_full: is_recent(FULL_AT)? && noted(connection, FULL_BYTES)? >= Some(limit),
             salvaged: noted(connection, SALVAGE_LOST)?.map(|lost| Salvaged {
@@ -97,18 +102,28 @@ impl Archive {
     }
 }
 
+/// Damaged files come before missing ones, which a full disk may never have taken.
+fn name_some(files: &BTreeMap<FileId, Flaw>) -> Vec<String> {
+    let damaged = files.iter().filter(|(_, flaw)| **flaw != Flaw::Missing);
+    let missing = files.iter().filter(|(_, flaw)| **flaw == Flaw::Missing);
+    let named = damaged.chain(missing).take(NAMED_MAX);
+    named
+        .map(|(file, flaw)| format!("{} ({flaw})", file.name()))
+        .collect()
+}
+
 /// A message can be deleted, or get its payload back.
 fn still_missing(
     connection: &Connection,
-    files: &BTreeSet<FileId>,
-) -> Result<BTreeSet<FileId>, Trouble> {
+    files: &BTreeMap<FileId, Flaw>,
+) -> Result<BTreeMap<FileId, Flaw>, Trouble> {
     let mut select = connection.prepare_cached(
         "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 0",
     )?;
-    let mut missing = BTreeSet::new();
-    for &FileId(channel, id) in files {
+    let mut missing = BTreeMap::new();
+    for (&FileId(channel, id), &flaw) in files {
         if select.exists(key(channel, id))? {
-            missing.insert(FileId(channel, id));
+            missing.insert(FileId(channel, id), flaw);
         }
     }
     Ok(missing)

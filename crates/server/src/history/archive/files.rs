@@ -145,11 +145,6 @@ impl Files {
     }
 }
 
-/// The size of a file in bytes, if it exists.
-pub(crate) fn length_of(folder: &Path, id: FileId) -> io::Result<Option<u64>> {
-    locate(folder, id, |path| Ok(path.metadata()?.len()))
-}
-
 /// Moves the files that have no row into another folder.
 pub(crate) fn move_unused(
     connection: &Connection,

@@ -23,6 +23,7 @@ static INSERT_MANY: LazyLock<String> = LazyLock::new(|| statement(ROWS));
 pub(super) struct Apart {
     pub(super) size: u64,
     pub(super) has_file: bool,
+    pub(super) checksum: Option<u32>,
 }
 
 impl Tables<'_> {
@@ -76,8 +77,12 @@ impl Tables<'_> {
         }
         let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
         self.omissions.lacks_payload |= is_apart && !has_file;
-        let size = payload.len() as u64;
-        self.insert_row(stored, is_apart.then_some(Apart { size, has_file }))
+        let apart = is_apart.then(|| Apart {
+            size: payload.len() as u64,
+            has_file,
+            checksum: Some(crc32fast::hash(payload)),
+        });
+        self.insert_row(stored, apart)
     }
 
     /// Adds the row of a message, but no file.
@@ -100,6 +105,7 @@ impl Tables<'_> {
         let bytes = record.uid.len() + if is_stub { 0 } else { payload.len() };
         *self.growth.entry(channel).or_default() += ROW_COST + bytes as i64;
         if is_stub {
+            self.stubs.push(FileId(channel, id));
             self.raise_hole(channel, HoleKind::PayloadExpired, id, record.ts as i64)?;
         }
         Ok(())
@@ -120,9 +126,9 @@ impl Tables<'_> {
 }
 
 fn statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file) VALUES {values}"
+        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file, file_checksum) VALUES {values}"
     )
 }
 
@@ -149,6 +155,9 @@ fn bind(
         Integer(record.ts as i64),
         stored.who.as_deref().into(),
         apart.map_or(Null, |apart| Integer(apart.has_file.into())),
+        apart
+            .and_then(|apart| apart.checksum)
+            .map_or(Null, |checksum| Integer(checksum.into())),
     ];
     values[7] = Integer(checksum::of(&values[..7]));
     bind_row(insert, row, &values)

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Write};
 use std::ops::ControlFlow;
 use std::path::Path;
 
@@ -17,7 +17,8 @@ use rusqlite::types::ValueRef::{self, Integer};
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
 
 use super::figures::{FULL_BYTES, noted};
-use super::files::{FileId, locate};
+use super::files::FileId;
+use super::payload_file::PayloadFile;
 use super::write::{ALL_CHANNELS, key};
 use crate::history::checksum;
 use crate::history::database::Trouble;
@@ -69,7 +70,7 @@ impl<'a> Channel<'a> {
         })
     }
 
-    /// Makes the channel report missing payload files.
+    /// Makes the channel report flawed payload files.
     pub(super) fn reporting_to(mut self, findings: &'a Findings) -> Self {
         self.findings = Some(findings);
         self
@@ -117,25 +118,20 @@ impl<'a> Channel<'a> {
         Ok(message)
     }
 
-    /// The file of a payload that is stored apart, if it still exists and is complete.
+    /// The file of a payload that is stored apart, if it is intact.
     pub(crate) fn open_payload(&self, id: EntryId) -> Result<Option<File>, Trouble> {
-        let select = "SELECT size FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
-        let mut select = self.connection.prepare_cached(select)?;
-        let Some(size) = select
-            .query_row(key(self.id, id), |row| number(row, 0))
-            .optional()?
-        else {
+        self.read_payload(id, &mut io::sink())
+    }
+
+    fn read_payload(&self, id: EntryId, to: &mut impl Write) -> Result<Option<File>, Trouble> {
+        let Some(payload) = PayloadFile::find(self.connection, FileId(self.id, id))? else {
             return Ok(None);
         };
-        if let Some(file) = locate(self.folder, FileId(self.id, id), |path| File::open(path))?
-            && file.metadata()?.len() == size
-        {
-            return Ok(Some(file));
+        let read = payload.read(self.folder, to)?;
+        if let (Err(flaw), Some(findings)) = (&read, self.findings) {
+            findings.note_payload(payload, Err(*flaw));
         }
-        if let Some(findings) = self.findings {
-            findings.doubt_payload(FileId(self.id, id));
-        }
-        Ok(None)
+        Ok(read.ok().map(|(file, _)| file))
     }
 
     /// A statement that reads these columns in the order of a scan. `rest` ends it.
@@ -257,16 +253,16 @@ impl Rows for Channel<'_> {
             return Ok(());
         };
         let mut payload = Vec::new();
-        if let Some(file) = self.open_payload(message.record.id())? {
-            payload.reserve_exact(stub.size as usize);
-            file.take(stub.size).read_to_end(&mut payload)?;
-        }
-        let frame = &mut message.record.entry.frame;
-        // What is not UTF-8 would break the connections of those who get it as text.
-        let is_valid = frame.kind == mles_sansio::Kind::Binary || str::from_utf8(&payload).is_ok();
-        match payload.len() as u64 == stub.size && is_valid {
-            true => (frame.payload, message.stub) = (payload.into(), None),
-            false => stub.is_expired = true,
+        // A row without a checksum may have a damaged size, which its file then contradicts.
+        let _ = payload.try_reserve_exact(stub.size as usize);
+        if self
+            .read_payload(message.record.id(), &mut payload)?
+            .is_some()
+        {
+            message.record.entry.frame.payload = payload.into();
+            message.stub = None;
+        } else {
+            stub.is_expired = true;
         }
         Ok(())
     }

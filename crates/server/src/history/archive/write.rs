@@ -34,6 +34,8 @@ pub(crate) struct Tables<'a> {
     pub(super) growth: BTreeMap<i64, i64>,
     pub(super) runs: Runs,
     pub(super) omissions: Omissions,
+    /// The files that new rows lack.
+    pub(super) stubs: Vec<FileId>,
 }
 
 /// What a removal needs to know of a row.
@@ -64,6 +66,7 @@ impl<'a> Tables<'a> {
             last_origin: None,
             runs: Runs::default(),
             omissions: Omissions::default(),
+            stubs: Vec::new(),
             growth: BTreeMap::new(),
         }
     }

@@ -121,7 +121,7 @@ pub(super) struct Export<'a> {
     channel: Option<&'a str>,
     part: VecDeque<Archived>,
     next: Position,
-    /// Payloads whose files should exist, but don't.
+    /// Payloads whose files should be intact, but aren't.
     missing: u64,
 }
 
@@ -198,7 +198,7 @@ impl<'a> Export<'a> {
         match self.missing {
             0 => Ok(()),
             missing => Err(Trouble::Passing(format!(
-                "the export lacks {missing} messages, whose files are missing from '{}'",
+                "the export lacks {missing} messages, whose files in '{}' are missing or damaged",
                 self.folder.display()
             ))),
         }

@@ -141,7 +141,7 @@ impl Inspection {
                         inspection.checked.stubs +=
                             u64::from(message.stub.is_some_and(|stub| stub.is_lost));
                         let file = FileId(id, message.record.id());
-                        match PayloadState::of(&channel, message) {
+                        match PayloadState::of(&channel, &message) {
                             PayloadState::Unneeded => {}
                             PayloadState::Intact => inspection.checked.files += 1,
                             PayloadState::Lost => inspection.lost.push(LostPayload {
@@ -182,13 +182,13 @@ pub(super) enum PayloadState {
 }
 
 impl PayloadState {
-    fn of(channel: &Channel<'_>, mut message: Archived) -> Self {
+    fn of(channel: &Channel<'_>, message: &Archived) -> Self {
         if message.stub.is_none_or(|stub| stub.is_expired) {
             return Self::Unneeded;
         }
-        match channel.load(&mut message) {
-            Ok(()) if message.stub.is_none() => Self::Intact,
-            Ok(()) | Err(_) => Self::Lost,
+        match channel.open_payload(message.record.id()) {
+            Ok(Some(_)) => Self::Intact,
+            Ok(None) | Err(_) => Self::Lost,
         }
     }
 }
@@ -206,7 +206,7 @@ impl LostPayload {
             .iter()
             .any(|range| range.contains(id));
         if !is_deleted && let Found::Message(message) = channel.find(id)? {
-            return Ok(PayloadState::of(&channel, *message));
+            return Ok(PayloadState::of(&channel, &message));
         }
         Ok(PayloadState::Unneeded)
     }

@@ -1,7 +1,7 @@
 //! The archive's part in looking after the file. No transaction may be open.
 
 use super::{Database, Trouble};
-use crate::history::archive::files::FileId;
+use crate::history::archive::payload_file::{PayloadFile, Verdict};
 use crate::history::health::Figures;
 
 impl Database {
@@ -35,7 +35,10 @@ impl Database {
     }
 
     /// Makes these payloads' rows agree with the files. Returns the number of newly lost payloads.
-    pub(crate) fn review_payloads(&mut self, files: &[FileId]) -> Result<u64, Trouble> {
+    pub(crate) fn review_payloads(
+        &mut self,
+        files: &[(PayloadFile, Verdict)],
+    ) -> Result<u64, Trouble> {
         self.begin(&[])?;
         let archive = self.archive.as_mut();
         let lost = archive.map_or(Ok(0), |archive| {

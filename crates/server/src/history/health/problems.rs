@@ -128,9 +128,13 @@ impl Report {
 
     fn missing_payloads(&self, archive: &Figures) -> Option<String> {
         (archive.has_lost_payloads && archive.missing_payloads > 0).then(|| {
+            let names_all = archive.named_payloads.len() as u64 == archive.missing_payloads;
             format!(
-                "The archive lacks {} of its photos and files. Copy them from a backup to '{}', and run 'mles restart'.",
+                "The archive lacks {} of its photos and files{} {}. Copy them from a backup to '{}', let the server's \
+                 user read them, and run 'mles restart'.",
                 archive.missing_payloads,
+                if names_all { ":" } else { ", such as" },
+                archive.named_payloads.join(", "),
                 folder_of(&self.health.path).display()
             )
         })

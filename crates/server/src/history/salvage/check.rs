@@ -3,21 +3,54 @@
 
 use std::path::Path;
 
-use mles_sansio::EntryId;
 use rusqlite::{Connection, Row};
 
 use super::shape::{Shape, quoted};
-use crate::history::archive::files::{FileId, length_of};
+use crate::history::archive::files::FileId;
+use crate::history::archive::payload_file::PayloadFile;
 use crate::history::archive::readers::Readers;
-use crate::history::database::Trouble;
+use crate::history::database::{Trouble, number};
 use crate::history::findings::Findings;
 use crate::history::shared::Unavailable;
 
 /// The archived rows that one transaction reads.
 const PART: i64 = 1000;
 
-/// Reports to the readers' [`Findings`]. `is_small`: SQLite may check the whole file in one transaction.
-pub(crate) fn check(readers: &Readers, folder: &Path, is_small: bool) -> Result<(), Unavailable> {
+/// A check reads about this many bytes of payload files, or more if a round would otherwise exceed its limit.
+const DAILY_BYTES: u64 = 256 << 20;
+const ROUND_DAYS_MAX: u64 = 32;
+
+/// The payload files that one day's check reads completely. It only opens the others.
+#[derive(Clone, Copy)]
+struct Share {
+    day: u64,
+    /// A power of two, so that no file misses its turn while the archive grows or shrinks.
+    round_days: u64,
+}
+
+impl Share {
+    fn new(day: u64, archive_bytes: u64) -> Self {
+        let days = archive_bytes.div_ceil(DAILY_BYTES).min(ROUND_DAYS_MAX);
+        Self {
+            day,
+            round_days: days.next_power_of_two(),
+        }
+    }
+
+    fn contains(self, file: FileId) -> bool {
+        u64::from(crc32fast::hash(file.name().as_bytes())) % self.round_days
+            == self.day % self.round_days
+    }
+}
+
+/// Reports to the readers' [`Findings`]. `is_small`: SQLite may check the whole file in one transaction. `day` counts
+/// from 1970.
+pub(crate) fn check(
+    readers: &Readers,
+    folder: &Path,
+    is_small: bool,
+    day: u64,
+) -> Result<(), Unavailable> {
     let shapes = readers.read(false, |connection| {
         // The table of the schema includes the list of free pages.
         check_structure(connection, if is_small { "1" } else { "sqlite_schema" })?;
@@ -25,11 +58,17 @@ pub(crate) fn check(readers: &Readers, folder: &Path, is_small: bool) -> Result<
     })?;
     for shape in &shapes {
         if shape.table == "archived" {
+            let bytes = readers.read(false, |connection| {
+                number(connection, "SELECT CAST(total(bytes) AS INTEGER) FROM kept")
+            })?;
+            let share = Share::new(day, bytes as u64);
             let mut next = Some(0);
             while let Some(after) = next {
+                let mut files = Vec::new();
                 next = readers.read(false, |connection| {
-                    check_archived(connection, shape, after, folder, &readers.findings)
+                    check_archived(connection, shape, after, &mut files)
                 })?;
+                check_payloads(files, folder, share, &readers.findings);
             }
             continue;
         }
@@ -87,13 +126,12 @@ fn check_row(shape: &Shape, row: &Row<'_>) -> Result<(), Trouble> {
     }
 }
 
-/// Checks the rows after an id, their index entries and their payload files. Returns the last id.
+/// Checks the rows after an id and their index entries, and lists their payload files. Returns the last id.
 fn check_archived(
     connection: &Connection,
     shape: &Shape,
     after: i64,
-    folder: &Path,
-    findings: &Findings,
+    files: &mut Vec<PayloadFile>,
 ) -> Result<Option<i64>, Trouble> {
     let listed = |index: &str, key: &str| {
         format!(
@@ -119,19 +157,52 @@ fn check_archived(
                 "the archive does not match its indexes".to_owned(),
             ));
         }
-        if let Some(has_file) = row.get::<_, Option<bool>>(has_file)? {
-            let number = |column| row.get::<_, i64>(column).map(i64::cast_unsigned);
-            let file = FileId(
-                row.get("channel")?,
-                EntryId {
-                    server: number("server")?,
-                    number: number("seq")?,
-                },
-            );
-            if !has_file || length_of(folder, file).ok().flatten() != Some(number("size")?) {
-                findings.doubt_payload(file);
-            }
+        if row.get::<_, Option<bool>>(has_file)?.is_some() {
+            files.push(PayloadFile::of(row)?);
         }
     }
     Ok(last)
+}
+
+/// Reports the files that have a flaw, have returned, or still need their checksum.
+fn check_payloads(files: Vec<PayloadFile>, folder: &Path, share: Share, findings: &Findings) {
+    let mut news = Vec::new();
+    for file in files {
+        let is_due = file.is_lost || share.contains(file.id);
+        if !is_due && matches!(file.open_unverified(folder), Ok(Ok(_))) {
+            continue;
+        }
+        match file.verify(folder) {
+            Ok(Ok(_)) if file.checksum.is_some() && !file.is_lost => {}
+            Ok(verdict) => news.push((file, verdict)),
+            Err(error) => findings.note(Some(&error.into())),
+        }
+    }
+    // Together, they cost the writer only a few transactions.
+    for (file, verdict) in news {
+        findings.note_payload(file, verdict);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::EntryId;
+
+    use super::*;
+
+    #[test]
+    fn each_file_has_a_turn_within_32_days() {
+        for number in 1..100 {
+            let file = FileId(1, EntryId { server: 7, number });
+            let turns = |bytes: fn(u64) -> u64| {
+                (5..37)
+                    .filter(|day| Share::new(*day, bytes(*day)).contains(file))
+                    .count()
+            };
+            assert_eq!(turns(|_| 0), 32);
+            assert_eq!(turns(|_| 1 << 30), 8);
+            assert_eq!(turns(|_| 1 << 40), 1);
+            assert_ne!(turns(|day| day * DAILY_BYTES), 0);
+        }
+    }
 }

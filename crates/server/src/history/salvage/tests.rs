@@ -106,7 +106,7 @@ impl Fixture {
     fn is_intact(&self) -> bool {
         let readers = Arc::new(Readers::new(&self.path));
         let _open = readers.open();
-        check::check(&readers, &folder_of(&self.path), false).is_ok()
+        check::check(&readers, &folder_of(&self.path), false, 0).is_ok()
     }
 
     /// Returns the number of lost messages, and whether more may be lost.
@@ -257,7 +257,7 @@ fn changed_dates_and_rows_without_checksums_are_no_damage() {
     let file = Fixture::new();
     file.execute("UPDATE archived SET ts = ts + 1, who = 'bob', has_file = NULL, checksum = iif(seq < 9, NULL, checksum)");
     assert!(file.is_intact());
-    file.execute("ALTER TABLE archived DROP COLUMN checksum");
+    file.execute("ALTER TABLE archived DROP COLUMN file_checksum; ALTER TABLE archived DROP COLUMN checksum");
     file.destroy_roots(&["archived"]);
     assert_eq!(file.salvage(), (0, false));
     assert_eq!(file.number(COUNT), 1000);

@@ -26,7 +26,7 @@ const SALVAGE_RETRY: Duration = Duration::from_secs(10);
 /// Between two attempts to store the payloads that a nearly full disk has refused.
 pub(super) const RESTORE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The payload files that one transaction looks for.
+/// The payload files that one transaction reviews.
 const PAYLOADS: usize = 1000;
 
 #[derive(Debug)]
@@ -160,8 +160,9 @@ impl Writer {
             return Ok(*self.care.next_check.insert(now + CHECK_DELAY));
         }
         let (readers, folder) = (self.readers.clone(), folder_of(&self.path));
+        let day = self.queue.machine.unix() / DAY.as_micros() as u64;
         // The readers report every error.
-        let job = move || drop(check(&readers, &folder, is_small));
+        let job = move || drop(check(&readers, &folder, is_small, day));
         let pause = match self.queue.machine.in_background(Box::new(job)) {
             Ok(_) => DAY,
             Err(_) => CHECK_DELAY,
@@ -169,7 +170,7 @@ impl Writer {
         Ok(*self.care.next_check.insert(now + pause))
     }
 
-    /// Returns whether there were payloads to look for.
+    /// Returns whether there were payloads to review.
     fn review_payloads(&mut self) -> Result<bool, Trouble> {
         let files = self.readers.findings.take_payloads(PAYLOADS);
         if files.is_empty() {
@@ -179,7 +180,7 @@ impl Writer {
         let lost = reviewed.inspect_err(|_| self.care.next_check = None)?;
         if lost > 0 && !std::mem::replace(&mut self.care.has_lost, true) {
             tracing::warn!(
-                "--keep: photos or files are missing from '{}'; copy them there from a backup, and restart",
+                "--keep: photos or files are missing from '{}'; 'mles status' names the missing or damaged files",
                 folder_of(&self.path).display()
             );
         }

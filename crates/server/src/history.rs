@@ -76,6 +76,8 @@ pub(crate) mod salvage;
 #[cfg(feature = "history")]
 pub(crate) mod stepped;
 #[cfg(feature = "history")]
+pub(crate) mod wal;
+#[cfg(feature = "history")]
 pub(crate) mod writer;
 
 pub use crate::inbox::released::Request;

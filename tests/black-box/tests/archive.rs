@@ -13,6 +13,7 @@ mod erasing;
 mod failures;
 mod gaps;
 mod location;
+mod log;
 mod payloads;
 mod recovery;
 mod replicas;

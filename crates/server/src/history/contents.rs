@@ -41,6 +41,7 @@ pub struct Forgotten {
 /// # Errors
 /// The file can't be read.
 pub fn channels(path: &Path) -> Result<Vec<ChannelSummary>, String> {
+    with_path(path, || check_log(path))?;
     with_path(path, || archived::list(&open(path)?, path))
 }
 
@@ -53,6 +54,7 @@ pub fn export(
     channel: &str,
     mut show: impl FnMut(&Entry) -> bool,
 ) -> Result<(), String> {
+    with_path(path, || check_log(path))?;
     let connection = with_path(path, || open(path))?;
     let id = find(&connection, path, channel)?;
     with_path(path, || {
@@ -110,6 +112,15 @@ pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
 /// The file can't be written, or does not have the channel.
 pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
     forget::forget(path, channel, &drop)
+}
+
+/// SQLite would show only the messages before the damage, and a change would overwrite the later ones.
+fn check_log(path: &Path) -> Result<(), Trouble> {
+    super::wal::check(path).map_err(|why| {
+        Trouble::Damaged(format!(
+            "{why}; start or restart the server, which salvages the messages"
+        ))
+    })
 }
 
 fn open(path: &Path) -> Result<Connection, Trouble> {

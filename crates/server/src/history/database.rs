@@ -10,6 +10,7 @@ use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use mles_sansio::{DateCorrection, Input, Kind, Name};
+use rusqlite::config::DbConfig;
 use rusqlite::types::{ToSqlOutput, ValueRef};
 use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Statement};
 
@@ -22,6 +23,7 @@ use crate::history::lock::Lock;
 use crate::history::platform::Machine;
 use crate::history::queue::Stored;
 use crate::history::read::Order;
+use crate::history::wal;
 
 mod care;
 mod changes;
@@ -171,7 +173,11 @@ impl Database {
             return Err(Trouble::emptied());
         }
         let connection = connect(path)?;
-        has_tables(&connection)?; // The file of another program must not be changed.
+        match has_tables(&connection) {
+            // The file of another program must not be changed.
+            Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
+            tables => wal::check(path).and(tables)?,
+        };
         connection.execute_batch(&format!(
             "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
              PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {LOG_KEPT};"
@@ -447,6 +453,9 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     let connection = Connection::open_with_flags(path, flags)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     connection.set_prepared_statement_cache_capacity(64);
+    // The last connection would delete a damaged log, which the salvage needs.
+    let keeps_log = wal::check(path).is_err();
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
     Ok(connection)
 }
 

@@ -1,5 +1,6 @@
 //! Waits for the disk on a thread, so that commits don't.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -8,14 +9,14 @@ use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use crate::history::database::{PAGE_SIZE, Trouble, checkpoint, connect};
-use crate::history::location::log_of;
+use crate::history::location::{lock_of, log_of};
 use crate::history::platform::Machine;
+use crate::history::wal::{Synced, salt_of};
 
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]
 pub(crate) struct Flusher {
-    connection: Arc<Mutex<Connection>>,
-    log: PathBuf,
+    log: Arc<Mutex<OpenLog>>,
     machine: Machine,
     thread: Option<JoinHandle<()>>,
     /// The error of the last request.
@@ -26,8 +27,7 @@ impl Flusher {
     /// For a database that is open.
     pub(crate) fn new(path: &Path, machine: &Machine) -> Result<Self, Trouble> {
         Ok(Self {
-            connection: Arc::new(Mutex::new(connect(path)?)),
-            log: log_of(path),
+            log: Arc::new(Mutex::new(OpenLog::new(path)?)),
             machine: machine.clone(),
             thread: None,
             trouble: Arc::default(),
@@ -44,16 +44,16 @@ impl Flusher {
             return Ok(false);
         }
         self.wait()?;
-        let (connection, log) = (self.connection.clone(), self.log.clone());
+        let log = self.log.clone();
         let (machine, trouble) = (self.machine.clone(), self.trouble.clone());
-        let run = move || *lock(&trouble) = flush(&machine, &lock(&connection), &log, copies).err();
+        let run = move || *lock(&trouble) = lock(&log).flush(&machine, copies).err();
         self.thread = self.machine.in_background(Box::new(run))?;
         Ok(true)
     }
 
     /// Syncs what was committed until now, on the caller's thread.
     pub(crate) fn sync_log(&self) -> Result<(), Trouble> {
-        Ok(self.machine.sync_log(&self.log)?)
+        lock(&self.log).sync(&self.machine)
     }
 
     /// Waits for the last request.
@@ -69,20 +69,63 @@ impl Drop for Flusher {
     }
 }
 
-fn flush(
-    machine: &Machine,
-    connection: &Connection,
-    log: &Path,
-    copies: bool,
-) -> Result<(), Trouble> {
-    machine.sync_log(log)?;
-    if copies
-        || checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE)
-            >= machine.scale().of(COPY_BYTES) as i64
-    {
-        checkpoint(connection, "PASSIVE")?;
+/// The files stay open, so that a record never describes another log that has taken this one's place.
+#[derive(Debug)]
+struct OpenLog {
+    connection: Connection,
+    path: PathBuf,
+    file: Option<File>,
+    lock_file: File,
+}
+
+impl OpenLog {
+    fn new(database: &Path) -> Result<Self, Trouble> {
+        let log = Self {
+            connection: connect(database)?,
+            path: log_of(database),
+            file: File::open(log_of(database)).ok(),
+            lock_file: File::options().write(true).open(lock_of(database))?,
+        };
+        if Synced::read(database).is_none() {
+            log.record(Synced::default());
+        }
+        Ok(log)
     }
-    Ok(())
+
+    fn flush(&self, machine: &Machine, copies: bool) -> Result<(), Trouble> {
+        self.sync(machine)?;
+        if copies
+            || checkpoint(&self.connection, "NOOP")? * i64::from(PAGE_SIZE)
+                >= machine.scale().of(COPY_BYTES) as i64
+        {
+            checkpoint(&self.connection, "PASSIVE")?;
+        }
+        Ok(())
+    }
+
+    fn sync(&self, machine: &Machine) -> Result<(), Trouble> {
+        let committed = self.committed();
+        machine.sync_log(&self.path)?;
+        if let Some(synced) = committed {
+            self.record(synced);
+        }
+        Ok(())
+    }
+
+    /// `None` if the log is empty, or starts again just now.
+    fn committed(&self) -> Option<Synced> {
+        let file = self.file.as_ref()?;
+        let salt = salt_of(file)?;
+        let frames = checkpoint(&self.connection, "NOOP").ok()?.try_into().ok()?;
+        (salt_of(file)? == salt).then_some(Synced { salt, frames })
+    }
+
+    fn record(&self, synced: Synced) {
+        // The messages are safe without the record.
+        if let Err(error) = synced.write(&self.lock_file) {
+            tracing::debug!("--history-file: can't write to the lock file: {error}");
+        }
+    }
 }
 
 /// Bytes in the log above which it is copied. Pages that change often are then copied only once.

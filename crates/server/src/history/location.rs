@@ -24,6 +24,11 @@ pub(crate) fn log_of(path: &Path) -> PathBuf {
     with_suffix(&target(path), "-wal")
 }
 
+/// The lock file, which also records how much of the log is synced.
+pub(crate) fn lock_of(path: &Path) -> PathBuf {
+    with_suffix(&target(path), "-lock")
+}
+
 /// The folder of the payloads that are stored apart. It is beside the target, unless there is one beside the link,
 /// where version 0.2 has created it.
 pub(crate) fn folder_of(path: &Path) -> PathBuf {

@@ -9,7 +9,7 @@ use rustix::fs::{FlockOperation, fcntl_lock, flock};
 use rustix::io::Errno;
 
 use crate::history::database::Trouble;
-use crate::history::location::{explain, target};
+use crate::history::location::{explain, lock_of};
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Lock {
 }
 
 fn lock_files(path: &Path) -> [PathBuf; 2] {
-    [&target(path), path].map(|file| with_suffix(file, "-lock"))
+    [lock_of(path), with_suffix(path, "-lock")]
 }
 
 fn open(path: &Path) -> Result<File, Trouble> {

@@ -21,6 +21,7 @@ use super::database::{self, PAGE_SIZE, Trouble, connect};
 use super::health::{DAMAGED, Salvaged};
 use super::location;
 use super::platform::Machine;
+use super::wal::Synced;
 use copy::Source;
 use pages::Pages;
 use trees::Trees;
@@ -119,6 +120,7 @@ impl Replacement {
         let mut source = Source::open(Trees::new(Pages::open(
             damaged,
             &with_suffix(&self.real, "-wal"),
+            Synced::read(&self.real),
         )?))?;
         let target = connect(&self.new)?;
         target.execute_batch(&format!(

@@ -53,9 +53,10 @@ pub(super) struct LostPayload {
 /// Verifies a history file or a backup.
 ///
 /// # Errors
-/// The file can't be opened.
+/// The file can't be opened, or its log is damaged.
 pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
     with_path(path, || {
+        super::check_log(path)?;
         let (connection, folder) = (super::open(path)?, folder_of(path));
         let Inspection {
             mut checked,

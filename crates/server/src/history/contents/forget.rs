@@ -60,6 +60,7 @@ pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Fo
 }
 
 fn open(path: &Path) -> Result<Connection, Trouble> {
+    super::check_log(path)?;
     let mut connection = connect(path)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     // A transaction that begins with a read fails at once if the server writes meanwhile.

@@ -51,7 +51,7 @@ impl<'a> Source<'a> {
             }
             Some(())
         };
-        let mut has_whole_schema = true;
+        let mut has_whole_schema = !trees.pages.logged.is_damaged;
         trees.walk(1, &mut |record| {
             has_whole_schema &= add(record).is_some();
             Ok(())
@@ -73,6 +73,10 @@ impl<'a> Source<'a> {
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.roots.contains_key(name)
+    }
+
+    pub(super) fn has_damaged_log(&self) -> bool {
+        self.trees.pages.logged.is_damaged
     }
 
     /// Visits a table or an index.
@@ -197,7 +201,13 @@ impl<'a> Source<'a> {
             Ok(())
         })?;
         self.has_new_ids |= has_new_ids && table.shape.table == "archived";
-        Ok(if has_new_ids { Some(ALL_ROWS) } else { missing })
+        // An outdated page looks intact, but lacks rows, or the way to other pages.
+        let may_be_outdated = self.has_damaged_log() && table.has_messages();
+        Ok(if has_new_ids || may_be_outdated {
+            Some(ALL_ROWS)
+        } else {
+            missing
+        })
     }
 }
 
@@ -217,6 +227,10 @@ impl<'a> Table<'a> {
         Ok(Self { shape, insert })
     }
 
+    fn has_messages(&self) -> bool {
+        matches!(&*self.shape.table, "archived" | "entry")
+    }
+
     /// Returns whether the record is a valid, new row of this table.
     fn insert(&mut self, record: &Record<'_>) -> Result<bool, Trouble> {
         self.insert_as(record, Integer)
@@ -224,8 +238,7 @@ impl<'a> Table<'a> {
 
     /// Adds a message with a new row id. If a table's last row is damaged, SQLite gives later rows ids that are in use.
     fn append(&mut self, record: &Record<'_>) -> Result<bool, Trouble> {
-        let has_messages = matches!(&*self.shape.table, "archived" | "entry");
-        Ok(has_messages && self.insert_as(record, |_| Null)?)
+        Ok(self.has_messages() && self.insert_as(record, |_| Null)?)
     }
 
     fn insert_as<'v>(

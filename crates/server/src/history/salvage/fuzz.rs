@@ -12,7 +12,7 @@ use crate::history::location::log_of;
 
 /// Reading ends whatever the pages point to, and visits no tree twice.
 pub fn damaged_database(file: &File, log: &Path) -> bool {
-    let mut trees = Trees::new(Pages::open(file, log).expect("readable files"));
+    let mut trees = Trees::new(Pages::open(file, log, None).expect("readable files"));
     let free = trees.pages.free().unwrap_or_default();
     assert!(
         free.is_sorted()
@@ -49,7 +49,7 @@ pub fn intact_database(path: &Path, rows: &[(i64, Vec<u8>)]) -> bool {
     }
     connection.execute_batch("COMMIT").expect("a commit");
     let file = File::open(path).expect("the file");
-    let mut trees = Trees::new(Pages::open(&file, &log_of(path)).expect("readable files"));
+    let mut trees = Trees::new(Pages::open(&file, &log_of(path), None).expect("readable files"));
     for root in [2, 3] {
         let mut found = Vec::new();
         let walked = trees.walk(root, &mut |record| {

@@ -60,7 +60,7 @@ pub(super) fn record(
          ON CONFLICT DO UPDATE SET seq = excluded.seq, ts = excluded.ts WHERE excluded.seq > seq",
     )?;
     target.execute_batch("DROP TABLE unreadable")?;
-    let unlisted = match damage.contains_key("hole") {
+    let unlisted = match damage.contains_key("hole") || source.has_damaged_log() {
         true => Some(&ALL_ROWS),
         false => rows.filter(|_| !by_time && !by_id),
     };

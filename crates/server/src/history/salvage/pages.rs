@@ -1,22 +1,19 @@
 //! The pages of a database file and of its write-ahead log (<https://sqlite.org/fileformat.html>).
 
-use std::collections::HashMap;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use crate::history::database::PAGE_SIZE;
+use crate::history::wal::{Log, Synced};
 
 const MAGIC: &[u8] = b"SQLite format 3\0";
-const LOG_HEADER: usize = 32;
-const FRAME_HEADER: usize = 24;
 
 pub(super) struct Pages<'a> {
     file: &'a File,
     log: Option<File>,
-    /// The offsets of the pages whose newest version is in the log.
-    logged: HashMap<u32, u64>,
+    pub(super) logged: Log,
     /// Bytes of a page.
     pub(super) size: usize,
     /// Pages are numbered from 1 to this number.
@@ -24,7 +21,7 @@ pub(super) struct Pages<'a> {
 }
 
 impl<'a> Pages<'a> {
-    pub(super) fn open(file: &'a File, log: &Path) -> io::Result<Self> {
+    pub(super) fn open(file: &'a File, log: &Path, synced: Option<Synced>) -> io::Result<Self> {
         let mut header = [0; 24];
         let has_header = file.read_exact_at(&mut header, 0).is_ok()
             && header.starts_with(MAGIC)
@@ -37,14 +34,15 @@ impl<'a> Pages<'a> {
         let mut pages = Self {
             file,
             log: None,
-            logged: HashMap::new(),
+            logged: Log::default(),
             size,
             count,
         };
         match File::open(log) {
             // As in SQLite, the log of an empty file does not count.
             Ok(log) if count > 0 => {
-                pages.read_log(&log);
+                pages.logged = Log::read(&log, synced);
+                pages.count = pages.logged.page_count.unwrap_or(count);
                 pages.log = Some(log);
             }
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
@@ -53,48 +51,12 @@ impl<'a> Pages<'a> {
         Ok(pages)
     }
 
-    /// Finds the committed frames. The log ends at the first invalid frame.
-    fn read_log(&mut self, log: &File) {
-        let mut header = [0; LOG_HEADER];
-        if log.read_exact_at(&mut header, 0).is_err() {
-            return;
-        }
-        let word = if header[3] & 1 == 1 {
-            u32::from_be_bytes
-        } else {
-            u32::from_le_bytes
-        };
-        let add = |mut sums: [u32; 2], bytes: &[u8]| {
-            for pair in bytes.as_chunks().0.chunks_exact(2) {
-                sums[0] = sums[0].wrapping_add(word(pair[0])).wrapping_add(sums[1]);
-                sums[1] = sums[1].wrapping_add(word(pair[1])).wrapping_add(sums[0]);
-            }
-            sums
-        };
-        let (mut sums, mut offset) = (add([0; 2], &header[..24]), LOG_HEADER as u64);
-        let (mut frame, mut uncommitted) = (vec![0; FRAME_HEADER + self.size], Vec::new());
-        while log.read_exact_at(&mut frame, offset).is_ok() && frame[8..16] == header[16..24] {
-            sums = add(add(sums, &frame[..8]), &frame[FRAME_HEADER..]);
-            let [page, count, first, second] =
-                [0, 4, 16, 20].map(|at| u32_at(&frame, at).unwrap_or(0));
-            if sums != [first, second] {
-                return;
-            }
-            uncommitted.push((page, offset + FRAME_HEADER as u64));
-            if count > 0 {
-                self.logged.extend(uncommitted.drain(..));
-                self.count = count;
-            }
-            offset += frame.len() as u64;
-        }
-    }
-
     /// `None` if the page does not exist, or if the disk can't read it.
     pub(super) fn get(&self, number: u32) -> Option<Vec<u8>> {
         if !(1..=self.count).contains(&number) {
             return None;
         }
-        let (file, offset) = match self.logged.get(&number) {
+        let (file, offset) = match self.logged.pages.get(&number) {
             Some(offset) => (self.log.as_ref()?, *offset),
             None => (self.file, u64::from(number - 1) * self.size as u64),
         };

@@ -81,6 +81,9 @@ pub(crate) fn payload(message: usize, size: usize) -> Vec<u8> {
     text
 }
 
+/// The end of an altered payload file.
+pub(crate) const ALTERED: &[u8] = b"\0altered";
+
 pub(crate) fn number_in(payload: &[u8]) -> Option<usize> {
     let word = payload
         .strip_prefix(b"m")?
@@ -100,6 +103,8 @@ pub(crate) struct Ledger<'a> {
     pub(crate) may_trust_wrong_clock: bool,
     /// The servers that have been down for so long that they can't confirm their clocks.
     long_downtimes: Vec<usize>,
+    /// The server and the message of each damaged payload file.
+    pub(crate) damaged_payloads: Vec<(usize, usize)>,
     pub(crate) has_loss_on_link: bool,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
@@ -213,6 +218,7 @@ impl<'a> Ledger<'a> {
             readers: Vec::new(),
             may_trust_wrong_clock: false,
             long_downtimes: Vec::new(),
+            damaged_payloads: Vec::new(),
             has_loss_on_link: false,
             revoked_at: None,
             audit_at: None,
@@ -388,6 +394,10 @@ impl<'a> Ledger<'a> {
         let (reader, message) = (
             &mut self.readers[reader],
             number_in(payload).expect("only messages are delivered"),
+        );
+        assert!(
+            !payload.ends_with(ALTERED),
+            "Violated: m{message} is delivered with altered bytes"
         );
         reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
         let (server, connected_at) = reader.connection;

@@ -1,6 +1,7 @@
 //! A machine with a clock and a disk. Its files are real, so SQLite and the payload files fail as they do in the field.
 
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -74,6 +75,7 @@ pub(crate) struct State {
 struct Log {
     salt: Vec<u8>,
     length: usize,
+    frame: usize,
 }
 
 impl Log {
@@ -91,6 +93,7 @@ impl Log {
         Self {
             length: 32 + frame * valid.count(),
             salt,
+            frame,
         }
     }
 }
@@ -143,8 +146,14 @@ impl Machine {
         (state.synced, state.has_partial_write) = (Log::read(log), false);
     }
 
-    /// Keeps this many thirds of what was not synced. Returns whether anything is lost.
-    pub(crate) fn cut_power(&self, thirds: usize) -> bool {
+    /// The bytes of the log that are in use.
+    pub(crate) fn log_length(&self) -> usize {
+        Log::read(&self.folder.join("history.db-wal")).length
+    }
+
+    /// Keeps this many thirds of what was not synced. A disk that writes out of order loses only the frame at that place.
+    /// Returns whether anything is lost.
+    pub(crate) fn cut_power(&self, thirds: usize, is_out_of_order: bool) -> bool {
         let (path, state) = (self.folder.join("history.db-wal"), lock(&self.state));
         let log = Log::read(&path);
         let synced = if log.salt == state.synced.salt {
@@ -158,8 +167,14 @@ impl Machine {
                 .write(true)
                 .open(&path)
                 .expect("the log exists");
-            file.set_len((synced + (log.length - synced) * thirds / 3) as u64)
-                .expect("a file can shrink");
+            let kept = synced + (log.length - synced) * thirds / 3;
+            let cut = match kept.checked_sub(32).filter(|_| is_out_of_order) {
+                Some(frames) => {
+                    file.write_all_at(&vec![0; log.frame], (kept - frames % log.frame) as u64)
+                }
+                None => file.set_len(kept as u64),
+            };
+            cut.expect("the log is writable");
         }
         drop(state);
         self.note_sync(&path);

@@ -238,6 +238,8 @@ actions! {
     Wipe: Server "restarts with an empty disk",
     ToggleKeep: Server "restarts with keep turned off, or on again",
     Damage: Server "has 4 KiB of its file overwritten",
+    DamagePayload: Server "has a payload file altered or made unreadable",
+    DamageLog: Server "has a sector of its write-ahead log overwritten, if it is down",
     ;
     AddServer: Server "starts",
     AddPeer: Server "gets server OTHER as a peer",

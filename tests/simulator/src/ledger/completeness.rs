@@ -108,7 +108,8 @@ impl Ledger<'_> {
             if is_archived
                 && setup.kind == Kind::Pages
                 && self.is_auditor(reader)
-                && receipts.any(|receipt| receipt.is_promised && !self.may_be_destroyed(receipt))
+                && receipts
+                    .any(|receipt| receipt.is_promised && !self.may_be_destroyed(number, receipt))
             {
                 return reader.violates(
                     "a message that is reported as stored is stored",

@@ -16,13 +16,14 @@ impl Ledger<'_> {
         }
     }
 
-    /// Whether a server had a message before its file was damaged.
-    pub(super) fn may_be_destroyed(&self, receipt: &Receipt) -> bool {
-        self.steps.iter().any(|step| {
-            step.action == Action::Damage
-                && step.target == receipt.server
-                && receipt.at < step.at + SECOND
-        })
+    /// Whether a server had a message before its file was damaged, or has lost the payload of just this message.
+    pub(super) fn may_be_destroyed(&self, message: usize, receipt: &Receipt) -> bool {
+        self.damaged_payloads.contains(&(receipt.server, message))
+            || self.steps.iter().any(|step| {
+                step.action == Action::Damage
+                    && step.target == receipt.server
+                    && receipt.at < step.at + SECOND
+            })
     }
 
     pub(crate) fn has_damage(&self) -> bool {

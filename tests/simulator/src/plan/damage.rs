@@ -1,26 +1,54 @@
-//! Adds damaged files to every tenth plan.
+//! Adds damaged files to three of ten plans.
 
 use fastrand::Rng;
 
-use super::{Action, Plan, Step};
+use super::{Action, Plan, SECOND, Setup, Step};
+
+impl Setup {
+    /// Whether payload files and the log can be damaged. The seeds of `tests/seeds.rs` must keep their rare runs.
+    pub(crate) fn has_all_disk_faults(&self) -> bool {
+        !(200..5_746_000).contains(&self.seed)
+    }
+}
 
 impl Plan {
     /// It has its own random numbers, so the other steps of a seed do not depend on it.
     pub(super) fn with_damage(mut self) -> Self {
-        if self.setup.seed % 10 != 9 {
-            return self;
-        }
+        let action = match self.setup.seed % 10 {
+            9 => Action::Damage,
+            7 if self.setup.has_all_disk_faults() => Action::DamagePayload,
+            4 if self.setup.has_all_disk_faults() => Action::DamageLog,
+            _ => return self,
+        };
         let mut rng = Rng::with_seed(!self.setup.seed);
         let mut below = |end: usize| rng.u64(..end as u64) as usize;
         for _ in 0..=below(3) {
             let index = below(self.steps.len());
             let step = Step {
-                action: Action::Damage,
+                action,
                 target: below(self.setup.servers.len()),
                 choice: below(1 << 20),
                 ..self.steps[index]
             };
             self.steps.insert(index, step);
+            if action == Action::DamageLog {
+                let cut = Step {
+                    action: Action::PowerCut,
+                    lasts: step.lasts.max(SECOND),
+                    ..step
+                };
+                self.steps.insert(index, cut);
+            } else if action == Action::DamagePayload {
+                let earlier = below(index + 1);
+                let post = Step {
+                    action: Action::Post,
+                    target: step.target,
+                    count: 2,
+                    size: (16 << 10) + 1,
+                    ..self.steps[earlier]
+                };
+                self.steps.insert(earlier, post);
+            }
         }
         self
     }

@@ -24,7 +24,7 @@ impl Plan {
         let (traffic, faults) = Action::ALL.split_at(Action::Quit as usize);
         let is_calm = rng.u8(..4) == 0;
         let mut faults = faults.to_vec();
-        faults.retain(|fault| *fault != Action::Damage);
+        faults.retain(|fault| *fault < Action::Damage);
         faults.retain(|fault| match is_calm {
             true => !fault.causes_doubt() && rng.bool(),
             false => rng.u8(..4) == 0,

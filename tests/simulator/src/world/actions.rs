@@ -110,6 +110,8 @@ impl World<'_> {
                 self.ledger.forget(target, 0, Amnesia::Disk);
             }
             Action::Damage => self.damage(step),
+            Action::DamagePayload => self.damage_payload(step),
+            Action::DamageLog => self.damage_log(step),
             Action::ToggleKeep => {
                 self.restart(target, self.now());
                 self.servers[target].is_keep_off ^= true;
@@ -176,7 +178,11 @@ impl World<'_> {
             amnesia,
         );
         self.ledger.note_lost_time(server, self.now());
-        let has_lost = is_power_cut && self.servers[server].machine.cut_power(step.choice % 3);
+        let is_out_of_order = self.setup.has_all_disk_faults() && step.choice % 2 == 1;
+        let has_lost = is_power_cut
+            && self.servers[server]
+                .machine
+                .cut_power(step.choice % 3, is_out_of_order);
         self.count(Rare::PowerCutLosesCommits, has_lost);
         self.schedule(self.now() + step.lasts, Event::Start(server));
     }
@@ -190,7 +196,7 @@ impl World<'_> {
         empty(&folder);
         let (file, copy) = (server.machine.file(), folder.join("history.db"));
         // A server that has never had room on its disk has no file to copy.
-        let has_damage = self.ledger.has_damage();
+        let has_damage = self.ledger.has_damage() || !self.ledger.damaged_payloads.is_empty();
         let original = check(&file, &drop)
             .ok()
             .filter(|found| !has_damage || found.problems.is_empty());

@@ -1,17 +1,17 @@
 //! Damages history files, and compares `mles status` with what readers and senders experience.
 
-use std::fs::File;
-use std::os::unix::fs::FileExt;
+use std::fs::{self, File};
+use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
 
 use fastrand::Rng;
-use mles_server::internal::Services;
+use mles_server::internal::{Services, check};
 use rusqlite::{Connection, OpenFlags};
 
 use super::{Detail, World};
 use crate::coverage::Rare;
-use crate::ledger::Violation;
-use crate::plan::{SECOND, Step, seconds};
+use crate::ledger::{ALTERED, Violation, number_in};
+use crate::plan::{Action, SECOND, Step, seconds};
 
 const SECTOR: u64 = 512;
 const HONEST: &str = "the status is good only if the archive is readable and is being written";
@@ -69,9 +69,76 @@ impl World<'_> {
         self.ledger.damage(step.target);
     }
 
+    pub(super) fn damage_payload(&mut self, step: &Step) {
+        let folder = self.servers[step.target]
+            .machine
+            .folder
+            .join("history.db-files");
+        let files = fs::read_dir(folder).into_iter().flatten().flatten();
+        let mut files = Vec::from_iter(files.map(|file| file.path()).filter(|path| path.is_file()));
+        files.sort();
+        let Some(path) = files.get(step.choice / 2 % files.len().max(1)) else {
+            return;
+        };
+        let bytes = fs::read(path).expect("the file is readable");
+        let message = number_in(&bytes).expect("a payload has a number");
+        fs::remove_file(path).expect("the folder is writable");
+        let (flaw, replaced) = match step.choice % 2 {
+            0 => (
+                "altered",
+                fs::write(
+                    path,
+                    [&bytes[..bytes.len() - ALTERED.len()], ALTERED].concat(),
+                ),
+            ),
+            // Not even root can open a link to itself.
+            _ => ("unreadable", symlink(path, path)),
+        };
+        replaced.expect("the folder is writable");
+        self.tell(Detail::Steps, || {
+            format!("The file of m{message} is {flaw}.")
+        });
+        self.ledger.damaged_payloads.push((step.target, message));
+        self.count(Rare::PayloadIsDamaged, true);
+    }
+
+    /// In half of the cases, a command opens the file before the server does.
+    pub(super) fn damage_log(&mut self, step: &Step) {
+        let machine = self.servers[step.target].machine.clone();
+        let length = machine.log_length() as u64;
+        if length < SECTOR || !self.processes_of(step.target).is_empty() {
+            return;
+        }
+        let mut rng = Rng::with_seed(step.choice as u64);
+        let offset = rng.u64(..length / SECTOR) * SECTOR;
+        let mut bytes = [0; SECTOR as usize];
+        if rng.bool() {
+            rng.fill(&mut bytes);
+        }
+        let log = File::options()
+            .write(true)
+            .open(machine.folder.join("history.db-wal"));
+        log.and_then(|log| log.write_all_at(&bytes, offset))
+            .expect("the log is writable");
+        if rng.bool() {
+            let _ = check(&machine.file(), &drop); // The sector may have been unused.
+        }
+        self.tell(Detail::Steps, || {
+            format!("The damage begins at byte {offset} of {length}.")
+        });
+        // The log contains pages of the file.
+        self.ledger.note_step(Step {
+            action: Action::Damage,
+            at: self.now(),
+            ..*step
+        });
+        self.ledger.damage(step.target);
+        self.count(Rare::LogIsDamaged, true);
+    }
+
     /// No run lasts until the daily check.
     pub(super) fn check_damaged_files(&mut self) {
-        if !self.ledger.has_damage() {
+        if !self.ledger.has_damage() && self.ledger.damaged_payloads.is_empty() {
             return;
         }
         self.run_for(65 * SECOND);

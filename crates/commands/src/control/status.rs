@@ -135,15 +135,20 @@ fn history(history: &HistoryStatus) -> String {
         size(history.bytes),
         size(history.limit_bytes)
     );
-    text += &match &history.file {
-        Some(file) => format!(", {} in {file}", size(history.file_bytes.unwrap_or(0))),
-        None => ", no history file".to_owned(),
+    text += &match (&history.file, history.file_bytes) {
+        (Some(file), Some(bytes @ 1..)) => format!(", {} in {file}", size(bytes)),
+        // The server measures only a file that it has open.
+        (Some(file), _) => format!(", history file {file}"),
+        (None, _) => ", no history file".to_owned(),
     };
     text.extend(
         history
             .disk_free_bytes
             .map(|it| format!(", {} free", size(it))),
     );
+    if let Some(free) = history.files_disk_free_bytes {
+        text += &format!(", {} free on the disk of photos and files", size(free));
+    }
     text
 }
 
@@ -175,11 +180,15 @@ fn comparison(peer: &ComparisonStatus) -> String {
         (None, true) => "running".to_owned(),
         (None, false) => "not finished yet".to_owned(),
     };
-    format!(
-        "with {}: {state}, {} copied",
-        peer.address,
-        counted(peer.copied, "message")
-    )
+    let mut text = format!("with {}: {state}", peer.address);
+    // A new link also returns lost messages, which this number omits.
+    if peer.copied > 0 {
+        text += &format!(
+            ", {} copied by comparisons",
+            counted(peer.copied, "message")
+        );
+    }
+    text
 }
 
 fn certificate(CertificateStatus { name, expires, .. }: &CertificateStatus) -> String {
@@ -187,5 +196,26 @@ fn certificate(CertificateStatus { name, expires, .. }: &CertificateStatus) -> S
     match u64::try_from(end.as_second() - Timestamp::now().as_second()) {
         Ok(seconds) => format!("{name}, expires in {}", duration(seconds)),
         Err(_) => format!("{name}, has expired"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_comparison_does_not_claim_that_nothing_came() {
+        let mut peer = ComparisonStatus::default();
+        assert!(!comparison(&peer).contains("copied"));
+        peer.copied = 2;
+        assert!(comparison(&peer).contains("2 messages copied"));
+    }
+
+    #[test]
+    fn a_file_that_is_not_open_is_not_called_empty() {
+        let mut status = HistoryStatus::default();
+        status.file = Some("history.db".to_owned());
+        status.file_bytes = Some(0);
+        assert!(!history(&status).contains(" in history.db"));
     }
 }

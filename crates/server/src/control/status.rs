@@ -64,6 +64,8 @@ pub struct HistoryStatus {
     pub file_bytes: Option<u64>,
     /// The free space on the file's disk.
     pub disk_free_bytes: Option<u64>,
+    /// The free space for the archive's payload files, if those are on another disk.
+    pub files_disk_free_bytes: Option<u64>,
     /// Whether the file has damage that the server has not repaired yet.
     pub is_damaged: bool,
     /// The damaged files that the server has replaced, and that still exist.
@@ -83,7 +85,7 @@ pub struct ArchiveStatus {
     pub oldest: Option<String>,
     /// The number of places where messages are missing that have not expired.
     pub holes: u64,
-    /// The number of messages whose payload files are missing.
+    /// The number of messages whose payload files are missing or damaged.
     pub missing_payloads: u64,
     /// The linked peers whose archives repair this one.
     pub peers: Vec<ComparisonStatus>,
@@ -102,7 +104,7 @@ pub struct ComparisonStatus {
     pub compared: Option<String>,
     /// Whether a comparison is running.
     pub is_running: bool,
-    /// The number of messages that were copied from the peer.
+    /// The number of messages that comparisons have copied from the peer, without those that a new link has delivered.
     pub copied: u64,
 }
 

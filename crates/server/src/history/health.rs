@@ -1,11 +1,12 @@
 //! The condition of the history file and of its archive, as `mles status` and the metrics report it.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
 
-use super::location::target;
+use super::location::{folder_of, target};
 use super::platform::Machine;
 
 mod problems;
@@ -73,12 +74,15 @@ pub(crate) struct Salvaged {
 
 impl fmt::Display for Salvaged {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let at_least = if self.may_lack_more { "at least " } else { "" };
         match self.lost {
-            0 if self.may_lack_more => f.write_str("some messages may have been unreadable"),
+            0 if self.may_lack_more => {
+                f.write_str("an unknown number of messages may have been unreadable")
+            }
+            // The known losses can be a tiny part of all.
+            _ if self.may_lack_more => f.write_str("an unknown number of messages were unreadable"),
             0 => f.write_str("all messages were readable"),
-            1 => write!(f, "{at_least}1 message was unreadable"),
-            lost => write!(f, "{at_least}{lost} messages were unreadable"),
+            1 => f.write_str("1 message was unreadable"),
+            lost => write!(f, "{lost} messages were unreadable"),
         }
     }
 }
@@ -88,6 +92,8 @@ impl fmt::Display for Salvaged {
 pub(crate) struct Report {
     pub(crate) health: Health,
     pub(crate) free_bytes: Option<u64>,
+    /// Present if the payload files are on another disk.
+    pub(crate) files_free_bytes: Option<u64>,
     /// The damaged files that the operator has not removed yet, each with its size.
     pub(crate) set_aside: Vec<(PathBuf, u64)>,
 }
@@ -107,7 +113,11 @@ impl Report {
             }
         }
         set_aside.sort();
+        let files = folder_of(&health.path);
+        let disk = |path: &Path| path.metadata().ok().map(|found| found.dev());
+        let is_separate = disk(&files) != disk(&folder);
         Self {
+            files_free_bytes: machine.free_space(&files).ok().filter(|_| is_separate),
             health,
             free_bytes: machine.free_space(&folder).ok(),
             set_aside,

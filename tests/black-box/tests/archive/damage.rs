@@ -181,7 +181,7 @@ fn run_trials(binary: &Binary, seeds: Range<u64>) {
         );
         if lost > 0 {
             let text = problem_in(&status, "history_file_salvaged").unwrap();
-            let reports = [&format!("; {lost} message"), "at least", "may have"];
+            let reports = [&format!("; {lost} message"), "an unknown number"];
             assert!(
                 reports.iter().any(|report| text.contains(report)),
                 "{lost} lost: {text}"

@@ -3,6 +3,7 @@
 use black_box::wait_until;
 
 use super::*;
+use crate::history::SmallDisk;
 
 black_box::shared!(
     the_size_limit_warns_before_and_after_it_deletes,
@@ -10,6 +11,7 @@ black_box::shared!(
     missing_payloads_are_stubs_until_they_return,
     an_emptied_file_is_reported,
     a_failed_write_names_its_cause,
+    a_separate_disk_for_payloads_is_watched,
 );
 
 impl Site {
@@ -169,4 +171,24 @@ fn a_failed_write_names_its_cause(binary: &Binary) {
     );
     first.stop();
     site.wait_for_end_of(&second, "history_file_failed");
+}
+
+fn a_separate_disk_for_payloads_is_watched(binary: &Binary) {
+    let Some(disk) = SmallDisk::new("1m") else {
+        SmallDisk::report_skip();
+        return;
+    };
+    let site = Site::new(binary);
+    let files = site.folder.path().join("history.db-files");
+    std::os::unix::fs::symlink(disk.0.path(), files).unwrap();
+    let server = site.start("--keep 1y");
+    server.log().wait_for("found no damage");
+    post_with(&server, ALICE, "family", &photo("beach", 30_000), 202);
+    assert!(
+        site.problem(&server, "archive_disk_low")
+            .contains("history.db-files")
+    );
+    until("the photo counts as missing", || {
+        site.status(&server)["archive"]["missing_payloads"] == 1
+    });
 }

@@ -122,8 +122,12 @@ impl Report {
     }
 
     fn low_space(&self) -> Option<String> {
-        let text = "The disk has less than 256 MiB free, so the archive stores no new photos and files. Free some space.";
-        (self.free_bytes? < FREE_MIN).then(|| text.to_owned())
+        (self.files_free_bytes.or(self.free_bytes)? < FREE_MIN).then(|| {
+            format!(
+                "The disk of '{}' has less than 256 MiB free, so the archive stores no new photos and files. Free some space.",
+                folder_of(&self.health.path).display()
+            )
+        })
     }
 
     fn missing_payloads(&self, archive: &Figures) -> Option<String> {

@@ -289,3 +289,19 @@ fn a_symbolic_link_stays() {
     file.salvage();
     assert!(file.path.is_symlink() && disk.path().join("real.db.damaged").exists());
 }
+
+#[test]
+fn a_file_that_is_cut_short_has_lost_an_unknown_number() {
+    let fixture = Fixture::new();
+    let file = File::options().write(true).open(&fixture.path).unwrap();
+    file.set_len(file.metadata().unwrap().len() / 4).unwrap();
+    fixture.alter("<2>");
+    let (lost, may_lack_more) = fixture.salvage();
+    assert!(lost > 0 && lost as i64 + fixture.number(COUNT) < 900);
+    let text = Salvaged {
+        lost,
+        may_lack_more,
+    }
+    .to_string();
+    assert!(text.contains("unknown number"), "{text}");
+}

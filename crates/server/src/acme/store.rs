@@ -61,6 +61,15 @@ impl Store {
     }
 
     pub(crate) fn save_account(&self, account: &KeptAccount) -> Result<(), String> {
+        let path = self.0.as_ref().map(|folder| folder.join("account.json"));
+        // A CAA record may name the account in an unreadable file.
+        if let Some(path) = path.filter(|path| path.exists() && self.account().is_none()) {
+            tracing::warn!(
+                "can't read the account in '{}': it becomes account-before.json, and a new account takes its place",
+                path.display()
+            );
+            self.drop_account();
+        }
         self.write_json("account.json", account)
     }
 

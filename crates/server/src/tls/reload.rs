@@ -10,7 +10,9 @@ use std::time::{Duration, SystemTime};
 use mles_common::tls::fingerprint;
 use rustls::pki_types::ServerName;
 
-use crate::tls::self_signed::{DAY, Origin, is_current, kept_certificates, local_certificate};
+use crate::tls::self_signed::{
+    DAY, NONE_BEFORE, Origin, exposure_warning, is_current, kept_certificates, local_certificate,
+};
 use crate::tls::server::since_1970;
 use crate::tls::{CertificateResolver, Identity};
 
@@ -99,7 +101,11 @@ impl Certificates {
             shown: Arc::new(CertificateResolver::new(vec![identity])),
             source: Source::Local(local),
         };
-        Ok((certificates, vec![log_line(origin)]))
+        let exposure = exposure_warning(&origin).map(LogLine::Warning);
+        Ok((
+            certificates,
+            vec![exposure.unwrap_or_else(|| log_line(origin))],
+        ))
     }
 
     /// For [`crate::tls::server_config`].
@@ -218,6 +224,10 @@ impl Local {
 fn log_line(origin: Origin) -> LogLine {
     match origin {
         Origin::Kept(path) => LogLine::Debug(format!("certificate from {}", path.display())),
+        Origin::Made { path, why } if why != NONE_BEFORE => LogLine::Warning(format!(
+            "made a certificate ({why}), kept in {}; browsers will warn again, and the fingerprint has changed",
+            path.display()
+        )),
         Origin::Made { path, why } => LogLine::Info(format!(
             "made a certificate ({why}), kept in {}",
             path.display()

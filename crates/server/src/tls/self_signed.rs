@@ -38,8 +38,9 @@ pub enum Origin {
 
 /// Loads the certificate from `directory`, or creates one and saves it there.
 ///
-/// It is valid for `localhost`, 127.0.0.1, `::1`, `host` if that is a DNS name (see [`host_name`]), and `others`. It
+/// A new one is valid for `localhost`, 127.0.0.1, `::1`, `host` if that is a DNS name (see [`host_name`]), and `others`. It
 /// lasts 365 days, and is renewed 30 days before. `directory` is usually [`data_directory`].
+/// A kept certificate need not cover `host`, because each new container has another host name.
 ///
 /// # Errors
 /// The certificate can't be created. No known case causes it; file errors are reported in [`Origin`].
@@ -49,13 +50,17 @@ pub fn local_certificate(
     host: Option<&str>,
     others: &[ServerName<'static>],
 ) -> Result<(Identity, Origin), String> {
-    let own = names(host);
-    let mut names = own.clone();
-    for other in others {
-        if !names.contains(other) {
-            names.push(other.clone());
+    let with_others = |mut names: Vec<_>| {
+        for other in others {
+            if !names.contains(other) {
+                names.push(other.clone());
+            }
         }
-    }
+        names
+    };
+    let own = names(None);
+    let required = with_others(own.clone());
+    let names = with_others(names(host));
     let Some(directory) = directory else {
         let (identity, _) = make(&names, now)?;
         let why = "neither XDG_DATA_HOME nor HOME is set".to_owned();
@@ -63,12 +68,28 @@ pub fn local_certificate(
     };
     let path = directory.join(FILE);
     // Another server of this user may use the file, without these names.
-    let is_of_another = load(&path, &own, now).is_ok() && load(&path, &names, now).is_err();
-    let (path, before) = match is_of_another {
+    let covers = |file, names| load(&directory.join(file), names, now).is_ok();
+    let is_named = required != own
+        && !covers(FILE, &required)
+        && (covers(FILE, &own) || covers(NAMED, &required));
+    let (path, before) = match is_named {
         true => (directory.join(NAMED), directory.join(NAMED_BEFORE)),
         false => (path, directory.join(FILE_BEFORE)),
     };
-    let why = match load(&path, &names, now) {
+    // Clients may have accepted the certificate in an unreadable file, so the file stays.
+    if let Err(error) = File::open(&path).and_then(read)
+        && !matches!(
+            error.kind(),
+            ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::IsADirectory
+        )
+    {
+        let why = format!(
+            "can't read '{}': {error}; let the server's user read it, and restart the server",
+            path.display()
+        );
+        return Ok((make(&names, now)?.0, Origin::InMemory(why)));
+    }
+    let why = match load(&path, &required, now) {
         Err(why) => why,
         Ok((kept, pem)) => {
             if is_current(&kept, now) {
@@ -76,7 +97,7 @@ pub fn local_certificate(
             }
             // The clock was wrong when this certificate was created, so the previous one is valid again.
             if since_1970(now) >= RELEASED
-                && let Ok((other, other_pem)) = load(&before, &names, now)
+                && let Ok((other, other_pem)) = load(&before, &required, now)
                 && is_current(&other, now)
             {
                 let swapped = replace(&before, &pem).and_then(|()| replace(&path, &other_pem));
@@ -122,6 +143,16 @@ pub fn kept_certificates(directory: &Path) -> Vec<CertificateDer<'static>> {
         CertificateDer::from_pem_slice(&pem).ok()
     };
     [FILE, NAMED].into_iter().filter_map(certificate).collect()
+}
+
+/// A warning if other users can read the private key. Only the operator knows whether they are trusted.
+pub(super) fn exposure_warning(origin: &Origin) -> Option<String> {
+    let Origin::Kept(path) = origin else {
+        return None;
+    };
+    (path.metadata().ok()?.permissions().mode() & 0o077 != 0).then(|| {
+        format!("other users have access to the private key in '{}': restrict it with chmod 600, or delete it to get a new certificate at the next start", path.display())
+    })
 }
 
 fn read(file: File) -> io::Result<Vec<u8>> {
@@ -207,14 +238,10 @@ fn lateness(identity: &Identity, now: SystemTime) -> Option<&'static str> {
 /// Loads a file whose certificate is valid for all names. The error is a clause.
 fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, String> {
     let unreadable = |error: io::Error| match error.kind() == ErrorKind::NotFound {
-        true => "there was none".to_owned(),
+        true => NONE_BEFORE.to_owned(),
         false => format!("the one before can't be read: {error}"),
     };
     let file = File::open(path).map_err(unreadable)?;
-    let mode = file.metadata().map_err(unreadable)?.permissions().mode();
-    if mode & 0o077 != 0 {
-        return Err("others could read the private key of the one before".to_owned());
-    }
     let pem = read(file).map_err(unreadable)?;
     let damaged = "the one before is damaged";
     let certificate = CertificateDer::from_pem_slice(&pem).map_err(|_| damaged)?;
@@ -232,6 +259,8 @@ fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<W
         _ => Ok((identity, pem)),
     }
 }
+
+pub(super) const NONE_BEFORE: &str = "there was none";
 
 const FILE: &str = "local.pem";
 

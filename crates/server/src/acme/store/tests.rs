@@ -113,3 +113,18 @@ fn reads_the_account_and_state_of_commit_d3a7d78() {
         Some((1_956_045_304, 1_798_322_107))
     );
 }
+
+#[test]
+fn an_unreadable_account_is_set_aside() {
+    let dir = crate::test_dir::TestDir::new();
+    dir.file("account.json", "{ damaged");
+    let new =
+        serde_json::from_str(r#"{"version":1,"directory":"d","account":"a","key":"k"}"#).unwrap();
+    Store(Some(dir.path().to_owned()))
+        .save_account(&new)
+        .unwrap();
+    assert_eq!(
+        fs::read(dir.path().join("account-before.json")).unwrap(),
+        b"{ damaged"
+    );
+}

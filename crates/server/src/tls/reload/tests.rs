@@ -359,7 +359,7 @@ fn renews_the_self_signed_certificate() {
     assert_eq!(
         said,
         [
-            "info made a certificate (the one before ends within 30 days), kept in local.pem"
+            "warn made a certificate (the one before ends within 30 days), kept in local.pem; browsers will warn again, and the fingerprint has changed"
                 .to_owned(),
             format!("info new connections get this certificate: SHA-256 {second}"),
         ]

@@ -19,6 +19,16 @@ fn get(directory: &Path, day: u32, host: &str) -> (String, Origin) {
     (fingerprint(identity.certificate()), origin)
 }
 
+fn get_named(directory: &Path, day: u32, other: &str) -> String {
+    let found = local_certificate(
+        Some(directory),
+        start() + DAY * day,
+        None,
+        &[name(other).unwrap()],
+    );
+    fingerprint(found.unwrap().0.certificate())
+}
+
 fn made(path: &Path, why: &str) -> Origin {
     Origin::Made {
         path: path.to_owned(),
@@ -74,14 +84,7 @@ fn kept_when_the_clock_is_behind() {
         );
     }
     // The names are checked then, too.
-    let (_, origin) = get(dir.path(), 0, "renamed");
-    assert_eq!(
-        origin,
-        made(
-            &dir.path().join("local.pem"),
-            "the one before is not for renamed"
-        )
-    );
+    assert_ne!(get_named(dir.path(), 0, "nas.local"), first);
 }
 
 /// The clock is years fast for a moment. Later, clients would refuse the certificate that was created then.
@@ -97,10 +100,10 @@ fn restores_the_previous_certificate_after_a_wrong_clock() {
         assert_eq!(get(dir.path(), day, "host"), (first.clone(), kept));
     }
     // A previous certificate without all names is not restored.
-    get(dir.path(), 5000, "host");
-    let (renamed, _) = get(dir.path(), 5001, "renamed");
-    let behind = local_certificate(Some(dir.path()), start() + DAY, Some("renamed"), &[]);
-    assert_eq!(fingerprint(behind.unwrap().0.certificate()), renamed);
+    get_named(dir.path(), 0, "old.local");
+    get_named(dir.path(), 5000, "old.local");
+    let renamed = get_named(dir.path(), 5001, "new.local");
+    assert_eq!(get_named(dir.path(), 1, "new.local"), renamed);
     assert_ne!(renamed, ahead);
 }
 
@@ -125,7 +128,6 @@ fn replaces_unusable_certificates() {
         Origin::Made { why, .. } => why,
         other @ (Origin::Kept(_) | Origin::InMemory(_)) => panic!("{other:?}"),
     };
-    assert_eq!(why(100, "renamed"), "the one before is not for renamed");
     assert_eq!(why(600, "renamed"), "the one before has expired");
 
     let good = fs::read_to_string(&path).unwrap();
@@ -147,11 +149,6 @@ fn replaces_unusable_certificates() {
             "{damaged}"
         );
     }
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
-    assert_eq!(
-        why(600, "renamed"),
-        "others could read the private key of the one before"
-    );
     assert_eq!(get(dir.path(), 600, "renamed").1, Origin::Kept(path));
 }
 
@@ -310,4 +307,32 @@ fn further_names_have_a_file_of_their_own() {
         fingerprint(made.0.certificate())
     };
     assert_eq!(get(&phone), get(&[]));
+}
+
+#[test]
+fn another_host_name_or_mode_keeps_the_certificate() {
+    let dir = TestDir::new();
+    let (first, _) = get(dir.path(), 0, "host");
+    for (mode, is_exposed) in [(0o600, false), (0o640, true)] {
+        fs::set_permissions(dir.path().join(FILE), fs::Permissions::from_mode(mode)).unwrap();
+        let (kept, origin) = get(dir.path(), 0, "renamed");
+        assert_eq!(kept, first);
+        assert_eq!(exposure_warning(&origin).is_some(), is_exposed);
+    }
+}
+
+#[test]
+fn an_unreadable_file_stays_and_affects_no_other_certificate() {
+    let dir = TestDir::new();
+    get(dir.path(), 0, "host");
+    let named = get_named(dir.path(), 0, "nas.local");
+    // Even root can't read a link to itself.
+    let path = dir.path().join(FILE);
+    fs::remove_file(&path).unwrap();
+    std::os::unix::fs::symlink(FILE, &path).unwrap();
+    assert!(
+        matches!(get(dir.path(), 0, "host").1, Origin::InMemory(why) if why.contains("can't read"))
+    );
+    assert_eq!(get_named(dir.path(), 0, "nas.local"), named);
+    assert!(path.is_symlink());
 }

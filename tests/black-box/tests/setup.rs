@@ -9,6 +9,7 @@ use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_p
 black_box::suite!(three_commands_give_a_closed_server_and_a_link,);
 
 black_box::once!(
+    the_commands_in_the_banner_of_a_closed_server_work,
     the_address_selects_the_certificate_and_appears_in_later_links,
     existing_files_are_only_extended,
     a_failure_changes_nothing,
@@ -263,4 +264,19 @@ fn only_a_terminal_gets_a_qr_code(binary: &Binary) {
     terminal.screen().wait_for(CORNER);
     let piped = Tool::start(binary, &args, &[]).wait();
     assert!(link(&piped).is_ascii() && !piped.stderr.concat().contains(CORNER));
+}
+
+fn the_commands_in_the_banner_of_a_closed_server_work(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = Launch::new(binary)
+        .line(&format!("--keys {}", folder.file("keys", "#")))
+        .start();
+    let arguments = |label| {
+        let line = server.stdout().wait_for(label).replace('\'', "");
+        Vec::from_iter(line.split_whitespace().skip(2)).join(" ")
+    };
+    let invited = run(binary, &arguments("Invitations"), &[]);
+    server.log().wait_for("keys reloaded: added bob");
+    let talk = arguments("Terminal").replace("INVITATION_LINK", link(&invited));
+    run(binary, &talk.replacen("talk", "sub --history", 1), &[]).assert_code(0);
 }

@@ -125,7 +125,9 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     };
     let granted = granted.map_err(unchanged)?;
     file.write(&granted.content)?;
-    let is_confirmed = key_file::confirm(&command.server, &file);
+    let is_confirmed = key_file::confirm(&command.server, &file)
+        .inspect(|warning| say(warning))
+        .is_none();
     drop(file);
 
     if granted.rules.is_empty() {

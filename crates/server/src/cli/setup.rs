@@ -100,14 +100,7 @@ fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
     let restart = installation::restart_options(&settings, &path, env);
     Ok(SetupCommand {
         notes: installation.notes(&settings, restart.is_some()),
-        next_steps: installation.next_steps(
-            std::env::args_os().next(),
-            &path,
-            &settings,
-            &invitation.link,
-            restart,
-            env,
-        ),
+        next_steps: installation.next_steps(&path, &settings, &invitation.link, restart, env),
         after: draft.content()?,
         added: draft.added_keys(),
         before: draft.before,

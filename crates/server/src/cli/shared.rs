@@ -5,6 +5,7 @@ pub(crate) mod brief_help;
 pub(crate) mod client;
 pub(crate) mod control;
 pub(crate) mod filter_names;
+pub(crate) mod hint;
 pub(crate) mod hyphens;
 pub mod key_file;
 pub(crate) mod key_file_location;

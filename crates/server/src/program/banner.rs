@@ -3,8 +3,10 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
+use crate::cli::shared::hint;
 use crate::config::Config;
 use crate::history::config::ArchiveSettings;
+use crate::program::startup::LOADED;
 
 /// The content of the banner.
 #[derive(Clone, Copy, Debug)]
@@ -23,19 +25,28 @@ pub struct Banner<'a> {
     pub page: &'a str,
 }
 
+/// Who may join.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Open,
+    /// The server has a key file.
+    Invited,
+    /// The server has only a shared key, or its keys are unknown.
+    Other,
+}
+
 impl Banner<'_> {
     /// The text. Its last line reports that the server accepts connections. `started_as` is the first argument of the
     /// program.
     pub fn text(&self, started_as: Option<OsString>) -> String {
-        self.text_for(started_as, false, None)
+        self.text_for(started_as, Access::Other, None)
     }
 
-    /// Like [`Self::text`]. `is_open` means that the server has neither a shared key nor a key file. `history` says
-    /// which messages the server keeps.
+    /// Like [`Self::text`]. `history` says which messages the server keeps.
     pub(crate) fn text_for(
         &self,
         started_as: Option<OsString>,
-        is_open: bool,
+        access: Access,
         history: Option<&str>,
     ) -> String {
         let hosts = hosts(self.addresses, self.names);
@@ -55,13 +66,34 @@ impl Banner<'_> {
             None => String::new(),
         };
         let mles = program(started_as);
-        text += &format!("Terminal     {mles} talk wss://{host} --channel lobby{trust}\n");
+        if access == Access::Invited {
+            // mles invite reads the address from the configuration file, but can't see the server's options.
+            let has_file = LOADED
+                .get()
+                .is_some_and(|(settings, _)| settings.file.is_some());
+            let public = LOADED
+                .get()
+                .and_then(|(settings, _)| settings.public_url.clone());
+            let url = if has_file {
+                String::new()
+            } else {
+                format!(
+                    " --url {}",
+                    shell_word(public.unwrap_or_else(|| host.clone()))
+                )
+            };
+            let invite = hint::command(&format!("invite bob --channel family{url}"));
+            text += &format!("Invitations  {invite}\n");
+            text += &format!("Terminal     {mles} talk 'INVITATION_LINK'{trust}\n");
+        } else {
+            text += &format!("Terminal     {mles} talk wss://{host} --channel lobby{trust}\n");
+        }
         if let Some(fingerprint) = self.fingerprint {
             text += &format!("Fingerprint  SHA-256 {fingerprint}\n");
         }
         if self.key {
             text += "Key          The chat page asks for the key. In a terminal, set MLES_KEY or give --key-file.\n";
-        } else if is_open {
+        } else if access == Access::Open {
             text += "Access       No key is set, so anyone who can connect can read and publish. See --keys.\n";
         }
         if let Some(history) = history {
@@ -199,8 +231,12 @@ mod tests {
             known_here: true,
             key: false,
         };
-        for is_open in [true, false] {
-            let text = banner.text_for(None, is_open, None);
+        for (access, is_open) in [
+            (Access::Open, true),
+            (Access::Invited, false),
+            (Access::Other, false),
+        ] {
+            let text = banner.text_for(None, access, None);
             let warns = text.contains("anyone who can connect can read and publish");
             assert_eq!(warns, is_open, "{text}");
         }

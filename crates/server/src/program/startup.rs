@@ -18,12 +18,13 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
+use crate::cli::shared::hint;
 use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
 use crate::history::config::ArchiveSettings;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
-use crate::program::banner::{self, Banner};
+use crate::program::banner::{self, Access, Banner};
 use crate::program::listen::{self, Bound};
 use crate::program::{handover, logging, restart_check, service_manager};
 use crate::tls::reload::{self, Certificates, LogLine};
@@ -236,7 +237,6 @@ impl Startup {
         let fingerprint = self.certificates.self_signed_fingerprint();
         // The certificate that is shown until the first one comes is not for people to compare.
         let fingerprint = fingerprint.filter(|_| self.config.acme.is_none());
-        let started_as = std::env::args_os().next();
         let names = banner::host_names(&self.config, || self.certificates.host_names());
         let banner = Banner {
             addresses: &self.bound.addresses,
@@ -252,10 +252,12 @@ impl Startup {
             },
         };
         let history = archive.map(|archive| banner::history(&self.config, archive));
-        let mut text = banner.text_for(started_as, !self.config.has_keys(), history.as_deref());
-        if self.config.keys.is_some() {
-            text.insert_str(0, "Invitations  mles invite WHO --channel NAME, with --keys or --config as here, prints a link with a key.\n");
-        }
+        let access = match self.config.keys {
+            Some(_) => Access::Invited,
+            None if banner.key => Access::Other,
+            None => Access::Open,
+        };
+        let text = banner.text_for(hint::started_as(), access, history.as_deref());
         #[cfg(feature = "echo")]
         let text = format!("{}\n{text}", crate::echo::WARNING);
         text

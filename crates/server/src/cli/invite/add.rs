@@ -12,7 +12,7 @@ use mles_sansio::access::{Channels, Rights, Rule};
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::locked_file::LockedFile;
 use crate::cli::shared::terminal::say;
-use crate::cli::shared::{key_file, qr_code};
+use crate::cli::shared::{hint, key_file, qr_code};
 use crate::keys::replace::new_key;
 use crate::keys::{self, KeyList, KeysWatch};
 
@@ -36,29 +36,39 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
         drop(undo(&file.path, &before, &after, is_new));
         return Err(format!("{error}; nobody was invited"));
     }
-    say(&format!(
+    let mut lines = vec![format!(
         "Added to '{}': {}",
         file.path.display(),
         line.explain(0)
-    ));
-    let notes = notes(&invitation, &list, before.is_empty(), is_private);
-    for note in command.reach.into_iter().chain(notes) {
-        say(&note);
-    }
+    )];
+    lines.extend(command.reach);
+    lines.extend(notes(&invitation, &list, before.is_empty(), is_private));
     let number = list.lines.last().map_or(0, |(number, _)| *number);
     for warning in list.warnings(file) {
         if warning.contains(&format!(", line {number}: ")) {
-            say(&format!("warning: {warning}"));
+            lines.push(format!("warning: {warning}"));
         }
     }
-    show_qr_code(&invitation, &line.0);
+    show_notes(
+        &invitation,
+        &line.0,
+        &lines,
+        Some(&hint::show_links(&line.0.who)),
+    );
     Ok(ExitCode::SUCCESS)
 }
 
-/// A write-only key is for a script or a sensor, which has no camera.
-pub(super) fn show_qr_code(invitation: &Invitation, rule: &Rule) {
+/// Adds a QR code. A write-only key is for a script or a sensor, which has no camera.
+pub(super) fn show_notes(
+    invitation: &Invitation,
+    rule: &Rule,
+    notes: &[String],
+    instead: Option<&str>,
+) {
     if rule.rights.may_read() {
-        qr_code::show(&invitation.link_for(rule));
+        qr_code::show(&invitation.link_for(rule), notes, instead);
+    } else {
+        notes.iter().for_each(|note| say(note));
     }
 }
 
@@ -86,9 +96,8 @@ pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
     }
     for line in valid {
         print_link(&invitation.link_for(&line.0))?;
-        say(&line.explain(now));
-        private_note(&line.0).inspect(|note| say(note));
-        show_qr_code(invitation, &line.0);
+        let notes = Vec::from_iter([line.explain(now)].into_iter().chain(private_note(&line.0)));
+        show_notes(invitation, &line.0, &notes, None);
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -4,11 +4,11 @@ use std::process::ExitCode;
 
 use mles_sansio::access::{Rights, Rule};
 
-use super::add::{print_link, private_note, show_qr_code};
+use super::add::{print_link, private_note, show_notes};
 use super::{Invitation, KeysToReplace};
-use crate::cli::shared::key_file;
 use crate::cli::shared::locked_file::LockedFile;
 use crate::cli::shared::terminal::say;
+use crate::cli::shared::{hint, key_file};
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
 
@@ -24,25 +24,29 @@ pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitC
     );
     let replacement = text.replace(who, keys.line, *end, now).map_err(unchanged)?;
     file.write(&replacement.content)?;
-    let mut is_complete = key_file::confirm(&keys.server, &file) && error.is_none();
+    let mut notes = Vec::from_iter(key_file::confirm(&keys.server, &file));
+    let mut is_complete = notes.is_empty() && error.is_none();
     drop(file);
 
     for lines in &replacement.keys {
         let rule = for_link(lines);
-        show_qr_code(invitation, &rule);
         // The old key stays revoked, because it may be in the wrong hands.
         if let Err(why) = print_link(&invitation.link_for(&rule)) {
-            say(&format!(
+            notes.push(format!(
                 "warning: {why}; 'mles invite {who} --show' prints the new link"
             ));
             is_complete = false;
         }
         for rule in lines {
-            say(&Line(rule.clone()).explain(now));
+            notes.push(Line(rule.clone()).explain(now));
         }
-        private_note(&rule).inspect(|note| say(note));
+        notes.extend(private_note(&rule));
+        if replacement.keys.len() > 1 {
+            // Each link is followed by its own description.
+            notes.drain(..).for_each(|note| say(&note));
+        }
     }
-    say(&match replacement.keys.len() {
+    notes.push(match replacement.keys.len() {
         1 => format!(
             "Replaced the key of {who} in '{path}'. Open the new link on each remaining device."
         ),
@@ -56,23 +60,26 @@ pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitC
         .flatten()
         .any(|rule| rule.rights.may_read())
     {
-        say(&format!(
+        notes.push(format!(
             "A lost device still has the secrets of its pairing and its private channels. Ask {who} to:"
         ));
-        say(
-            "  1. Choose \"Add a device\", then \"Unpair other devices\", and pair the remaining devices again.",
-        );
-        say("  2. Replace each private channel with a new one.");
+        notes.push("  1. Choose \"Add a device\", then \"Unpair other devices\", and pair the remaining devices again.".to_owned());
+        notes.push("  2. Replace each private channel with a new one.".to_owned());
     }
     if replacement.was_revoked && end.is_none() {
-        say(
-            "warning: the old key was already revoked, so its expiry date is unknown; the new key never expires, unless you repeat this command with --until",
-        );
+        notes.push("warning: the old key was already revoked, so its expiry date is unknown; the new key never expires, unless you repeat this command with --until".to_owned());
     }
     if let Some(error) = error {
-        say(&format!(
+        notes.push(format!(
             "warning: {error}; the new link works only after you fix the file"
         ));
+    }
+    let again = hint::show_links(who);
+    if let [lines] = &replacement.keys[..] {
+        show_notes(invitation, &for_link(lines), &notes, Some(&again));
+    } else {
+        notes.iter().for_each(|note| say(note));
+        say(&format!("To show the links as QR codes: {again}"));
     }
     Ok(key_file::status(is_complete))
 }

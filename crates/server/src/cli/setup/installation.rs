@@ -1,12 +1,13 @@
 //! Tells the operator how to continue after `mles setup`, which depends on how the program is installed.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsStr;
 use std::path::Path;
 
 use mles_common::client::link::Link;
 use mles_common::io::address::Address;
 use mles_sansio::access::Channels;
 
+use crate::cli::shared::hint;
 use crate::cli::shared::key_file_location::{SERVICE_CONFIG, default_config};
 use crate::cli::shared::server_location::{SERVICE_DIRECTORY, ServerLocation};
 use crate::config::KeySource;
@@ -91,7 +92,6 @@ impl Installation {
     /// `restart` contains the options that select the running server, if there is one.
     pub(super) fn next_steps(
         self,
-        program: Option<OsString>,
         path: &Path,
         settings: &Settings,
         link: &Link,
@@ -101,8 +101,7 @@ impl Installation {
         let config = format!(" --config {}", quoted(path));
         let mles = match self {
             Self::Service => "sudo mles".to_owned(),
-            Self::Container => "docker exec -it mles mles".to_owned(),
-            Self::Manual => banner::program(program),
+            Self::Container | Self::Manual => hint::program(),
         };
         let introduction = match restart {
             Some(_) => "The server uses its previous settings until you restart it:",

@@ -12,8 +12,7 @@ use super::SetupCommand;
 use crate::cli::invite::Invitation;
 use crate::cli::invite::add::{print_link, with_line};
 use crate::cli::shared::locked_file::{LockedFile, explain};
-use crate::cli::shared::terminal::say;
-use crate::cli::shared::{key_file, qr_code};
+use crate::cli::shared::{hint, key_file, qr_code};
 use crate::keys::replace::new_key;
 use crate::keys::{self, KeyList, Line};
 
@@ -76,10 +75,9 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
     let link = invitation.link_for(&rule);
     // After a crash between the two writes, a second run finds the key, and completes the configuration.
     keys.write(&after)?;
-    let done = config.write(&command.after).and_then(|()| {
-        qr_code::show(&link);
-        print_link(&link).map_err(|error| format!("{error}; nothing was changed"))
-    });
+    let done = config
+        .write(&command.after)
+        .and_then(|()| print_link(&link).map_err(|error| format!("{error}; nothing was changed")));
     if let Err(error) = done {
         return Err(
             match config
@@ -94,9 +92,11 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
             },
         );
     }
-    say("This link is yours. Keep it secret, because its key may moderate.");
-    say("");
-    say(&match &command.added[..] {
+    let mut notes = vec![
+        "This link is yours. Keep it secret, because its key may moderate.".to_owned(),
+        String::new(),
+    ];
+    notes.push(match &command.added[..] {
         [] => format!("'{}' already contains all settings.", path.display()),
         added => format!("Added to '{}': {}", path.display(), added.join(", ")),
     });
@@ -105,25 +105,21 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
     } else {
         "Added to"
     };
-    say(&format!(
+    notes.push(format!(
         "{action} '{}': {}",
         invitation.file.path.display(),
-        Line(rule).explain(0)
+        Line(rule.clone()).explain(0)
     ));
     for open in valid.into_iter().filter(|rule| rule.key.is_none()) {
-        say(&format!(
+        notes.push(format!(
             "warning: the key file still admits strangers: {}",
             Line(open).explain(0)
         ));
     }
-    for line in command
-        .notes
-        .iter()
-        .chain([&String::new()])
-        .chain(&command.next_steps)
-    {
-        say(line);
-    }
+    notes.extend_from_slice(&command.notes);
+    notes.push(String::new());
+    notes.extend_from_slice(&command.next_steps);
+    qr_code::show(&link, &notes, Some(&hint::show_links(&rule.who)));
     Ok(())
 }
 

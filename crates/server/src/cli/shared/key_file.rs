@@ -34,17 +34,13 @@ pub fn warn_of_error(error: Option<&str>) {
     }
 }
 
-/// Waits until the server uses the file. Returns false after a warning.
-pub(crate) fn confirm(server: &Location, file: &LockedFile) -> bool {
+/// Waits until the server uses the file. Returns a warning if it does not.
+pub(crate) fn confirm(server: &Location, file: &LockedFile) -> Option<String> {
     let reloaded =
         Client::find(server).and_then(|server| server.reload_keys(&text::decode(file.content())));
     reloaded
-        .inspect_err(|why| {
-            say(&format!(
-                "warning: no server has confirmed the change: {why}"
-            ))
-        })
-        .is_ok()
+        .err()
+        .map(|why| format!("warning: no server has confirmed the change: {why}"))
 }
 
 /// The exit status after the file was changed.

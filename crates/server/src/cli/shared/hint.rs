@@ -1,0 +1,66 @@
+//! Commands that the user can paste into another terminal, even if the program is not on PATH.
+
+use std::ffi::OsString;
+use std::path::{PathBuf, absolute};
+
+use super::key_file_location::default_config;
+use crate::config::variables::IMAGE_VARIABLE;
+use crate::program::banner::{self, shell_word};
+
+/// The first argument of this process, in a form that works in any directory.
+pub(crate) fn started_as() -> Option<OsString> {
+    let name = std::env::args_os().next()?;
+    let is_path = name.as_encoded_bytes().contains(&b'/');
+    Some(
+        absolute(&name)
+            .ok()
+            .filter(|_| is_path)
+            .map_or(name, Into::into),
+    )
+}
+
+/// This program, as its operator runs it.
+pub(crate) fn program() -> String {
+    if std::env::var_os(IMAGE_VARIABLE).is_some() {
+        return "docker exec -it mles mles".to_owned();
+    }
+    let uses_sudo = std::env::var_os("SUDO_USER").is_some() && rustix::process::geteuid().is_root();
+    let sudo = if uses_sudo { "sudo " } else { "" };
+    format!("{sudo}{}", banner::program(started_as()))
+}
+
+/// A command for the same configuration and key file as this process.
+pub(crate) fn command(words: &str) -> String {
+    let keys = file("--keys", "MLES_KEYS");
+    let usual = default_config(&|name| std::env::var_os(name)).filter(|_| keys.is_none());
+    let config = file("--config", "MLES_CONFIG").filter(|path| Some(path) != usual.as_ref());
+    let mut command = format!("{} {words}", program());
+    for (option, path) in [("--config", config), ("--keys", keys)] {
+        command.extend(
+            path.map(|path| format!(" {option} {}", shell_word(path.display().to_string()))),
+        );
+    }
+    command
+}
+
+/// The command that shows the links of `who` again.
+pub(crate) fn show_links(who: &str) -> String {
+    let url = value("--url").map(|url| format!(" --url {}", shell_word(url)));
+    command(&format!(
+        "invite {} --show{}",
+        shell_word(who.to_owned()),
+        url.unwrap_or_default()
+    ))
+}
+
+fn file(option: &str, variable: &str) -> Option<PathBuf> {
+    absolute(value(option).or_else(|| std::env::var(variable).ok())?).ok()
+}
+
+fn value(option: &str) -> Option<String> {
+    let mut words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
+    let word = words.find(|word| word.split('=').next() == Some(option))?;
+    word.split_once('=')
+        .map(|(_, value)| value.to_owned())
+        .or_else(|| words.next())
+}

@@ -18,6 +18,7 @@ pub(crate) mod edit;
 mod fields;
 pub(crate) mod grant;
 mod ineffective_from;
+pub(crate) mod labels;
 mod line;
 mod narrow;
 pub(crate) mod patterns;

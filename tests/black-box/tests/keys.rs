@@ -317,12 +317,9 @@ fn invite_keeps_the_file_whole(binary: &Binary) {
         );
     }
 
-    let utf16 = "# x\n".bytes().flat_map(|byte| [byte, 0]).collect();
-    for (text, error) in [(b"a b\n".to_vec(), "line 1"), (utf16, "save it in UTF-8")] {
-        dir.file("keys", &text);
-        invite().assert_error(error);
-        assert_eq!(fs::read(&path).unwrap(), text);
-    }
+    dir.file("keys", "a b\n");
+    invite().assert_error("line 1");
+    assert_eq!(fs::read(&path).unwrap(), b"a b\n");
 }
 
 /// A4.3

@@ -9,6 +9,7 @@ use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_p
 black_box::suite!(three_commands_give_a_closed_server_and_a_link,);
 
 black_box::once!(
+    a_corrected_name_points_to_the_earlier_key,
     the_commands_in_the_banner_of_a_closed_server_work,
     the_address_selects_the_certificate_and_appears_in_later_links,
     existing_files_are_only_extended,
@@ -279,4 +280,23 @@ fn the_commands_in_the_banner_of_a_closed_server_work(binary: &Binary) {
     server.log().wait_for("keys reloaded: added bob");
     let talk = arguments("Terminal").replace("INVITATION_LINK", link(&invited));
     run(binary, &talk.replacen("talk", "sub --history", 1), &[]).assert_code(0);
+}
+
+fn a_corrected_name_points_to_the_earlier_key(binary: &Binary) {
+    let folder = TempDir::new();
+    let config = folder.file("mles.toml", "");
+    let [_, second] = ["Alcie", "Alice"].map(|name| {
+        run(
+            binary,
+            &format!("setup localhost --name {name} --config {config}"),
+            &[],
+        )
+    });
+    assert!(
+        second
+            .stderr
+            .concat()
+            .contains(&format!("revoke alcie --config {config}")),
+        "{second:?}"
+    );
 }

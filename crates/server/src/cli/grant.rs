@@ -6,19 +6,21 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use clap::Parser;
+use jiff::Timestamp;
 use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
+use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use unicode_normalization::UnicodeNormalization;
 
-use super::invite::{is_omitted_from_links, parse_channels};
+use super::invite::{self, is_omitted_from_links, parse_channels, reach};
 use super::shared::locked_file::LockedFile;
 use super::shared::server_location::ServerLocation;
 use super::shared::terminal::{one_line, say};
 use super::shared::{arguments, key_file, key_file_location};
 use super::{Arguments, Failure};
-use crate::config::Exit;
 use crate::config::layer::Env;
+use crate::config::{Exit, Settings};
 use crate::control::Location;
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
@@ -28,7 +30,7 @@ use crate::keys::patterns::{text_of, wildcard_warning};
 /// Add channels to existing keys, or take channels away.
 ///
 /// Nobody needs a new link. Each key has the same permissions and limits on a new channel as on its
-/// other channels.
+/// first channel. Unless you give --from, it can usually read the older messages, too.
 ///
 /// The exit status is 1 if an error has left the key file unchanged. With --remove, it is 3 if the
 /// file was changed, but a key can still use the channel or no server has confirmed the change.
@@ -42,6 +44,16 @@ pub(super) struct Options {
     /// Channel or pattern, as for mles invite. For several, repeat the option or use commas.
     #[arg(short, long, value_name = "NAME", required = true)]
     channel: Vec<String>,
+
+    /// Hide the older messages of these channels from the keys. Give now, a date such as
+    /// 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.
+    #[arg(
+        long,
+        value_name = "now|DATE|TIME",
+        conflicts_with = "remove",
+        verbatim_doc_comment
+    )]
+    from: Option<String>,
 
     /// Take the channels away, and close the keys' sessions on them.
     #[arg(long)]
@@ -76,9 +88,10 @@ struct GrantCommand {
     removes: bool,
     /// Where to find the server.
     server: Location,
+    settings: Settings,
 }
 
-fn load(args: Arguments, env: Env<'_>) -> Result<GrantCommand, Exit> {
+fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<GrantCommand, Exit> {
     let given: Options = arguments::parse_with_names(args, &["--channel", "-c"])?;
     let error = |line: &str| Exit::mistakes(&[line.to_owned()]);
     let labels = given.who.iter().flat_map(|list| channel_list::split(list));
@@ -95,29 +108,37 @@ fn load(args: Arguments, env: Env<'_>) -> Result<GrantCommand, Exit> {
     let mut channels = parse_channels(&given.channel).map_err(error)?;
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
+    let from = given.from.map(|text| invite::from(unquoted(&text), now));
     let (settings, _) = key_file_location::load(given.config, given.keys, env)?;
     Ok(GrantCommand {
         server: given.server.resolve_with(&settings, env),
         file: settings
             .config
             .keys
+            .clone()
             .ok_or_else(|| error(key_file_location::NO_FILE))?,
         shared_key: settings.config.key.read().unwrap_or_default(),
         grant: Grant {
             labels,
             line: given.line,
+            from: from.transpose().map_err(error)?,
             channels,
         },
         removes: given.remove,
+        settings,
     })
 }
 
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
-    let command = load(args, env)?;
+    let start = Timestamp::now();
+    let command = load(args, env, start)?;
     let unchanged = |why| format!("'{}' is unchanged: {why}", command.file.path.display());
     let mut file = LockedFile::open(&command.file.path)?;
     let text = KeyText::new(file.content(), command.shared_key.as_ref()).map_err(unchanged)?;
-    let (error, now) = (key_file::first_error(&command.file, &text), key_file::now());
+    let (error, now) = (
+        key_file::first_error(&command.file, &text),
+        crate::time::micros(start),
+    );
     let granted = match &error {
         _ if command.removes => text.take_away(&command.grant, now),
         Some(error) => return Err(format!("{error}; nothing was granted").into()),
@@ -133,9 +154,20 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     if granted.rules.is_empty() {
         say("The keys already list these channels.");
     }
-    for rule in granted.rules {
+    for mut rule in granted.rules {
         // The change is made, even if nobody reads this.
-        let _ = writeln!(io::stdout(), "{}", one_line(&Line(rule).explain(now)));
+        let _ = writeln!(
+            io::stdout(),
+            "{}",
+            one_line(&Line(rule.clone()).explain(now))
+        );
+        if !command.removes {
+            rule.channels.clone_from(&command.grant.channels);
+            let advice =
+                "To hide them, repeat this command with --remove, and then with --from now.";
+            reach::describe(&rule, reach::known(&command.settings), now, advice)
+                .inspect(|text| say(text));
+        }
     }
     if command.removes {
         key_file::warn_of_error(error.as_deref());

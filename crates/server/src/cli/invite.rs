@@ -27,7 +27,7 @@ use crate::tls::reload::Certificates;
 
 pub(super) mod add;
 mod options;
-mod reach;
+pub(super) mod reach;
 mod replace;
 
 pub(super) use options::Invite;
@@ -121,9 +121,8 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let rule = given.rule(now).map_err(mistake)?;
     let (settings, config_file) =
         key_file_location::load(given.config.clone(), given.keys.clone(), env)?;
-    // Without either, the server probably has options that this command can't see.
-    let is_known = config_file.is_some() || !settings.archive.retentions.keeps_nothing();
-    let reach = reach::describe(&rule, is_known.then_some(&settings), time::micros(now));
+    let advice = "A key that you create with --from now can't.";
+    let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
     let replace = given.replace.then(|| KeysToReplace {
         line: given.line,
         server: given.server.resolve_with(&settings, env),
@@ -250,7 +249,7 @@ pub(super) fn parse_channels(lists: &[String]) -> Result<Vec<Channels>, &'static
 }
 
 /// The time that `--from` names, in microseconds since 1970.
-fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
+pub(super) fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
     // Beside `--until 14d`, an age could be taken for a time in the future, and would reveal old messages.
     let from = time::Parser::for_command(now).absolute(text);
     from.and_then(|from| from.as_microsecond().try_into().ok()).ok_or(

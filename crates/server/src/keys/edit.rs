@@ -9,7 +9,7 @@ use mles_sansio::access::Rule;
 
 use super::line::{is_date, split_at_word};
 use super::survey::{FaultyLine, REVOKED, Survey};
-use super::{BYTES_MAX, KeyList, LINES_MAX, Line, diagnosis, patterns};
+use super::{BYTES_MAX, KeyList, LINES_MAX, Line, diagnosis, labels, patterns};
 use crate::encoded_text;
 
 /// The content of a key file, which may have errors.
@@ -95,7 +95,10 @@ impl<'a> KeyText<'a> {
             _ if !rules.is_empty() || !faulty.is_empty() => Ok((rules, faulty)),
             Some(line) => Err(format!("line {line} does not begin with '{who}'")),
             None => Err(format!(
-                "no line begins with '{who}'; mles who shows the keys in use"
+                "no line begins with '{who}'; {}",
+                labels::suggestion(self.rules(), who)
+                    .as_deref()
+                    .unwrap_or("mles who shows the keys in use")
             )),
         }
     }

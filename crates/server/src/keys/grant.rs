@@ -4,7 +4,7 @@ use mles_sansio::access::{Channels, Rule};
 
 use super::edit::{Edit, KeyText};
 use super::narrow::reservation;
-use super::patterns::{describe, includes, write};
+use super::patterns::{describe, includes, overlap, write};
 
 /// The keys and the channels of `mles grant`.
 #[derive(Clone, Debug)]
@@ -15,6 +15,8 @@ pub(crate) struct Grant {
     pub(crate) line: Option<usize>,
     /// What to add or remove.
     pub(crate) channels: Vec<Channels>,
+    /// Hides older messages of the added channels. In microseconds since 1970.
+    pub(crate) from: Option<u64>,
 }
 
 /// A key file in which keys have other channels.
@@ -29,7 +31,7 @@ pub(crate) struct Granted {
 
 impl KeyText<'_> {
     /// Adds the channels to each key that is valid at `unix`. A name is added even if a pattern already matches it,
-    /// because the chat page opens only named channels.
+    /// because the chat page opens only named channels. Without `from`, that of the key's first line applies.
     ///
     /// # Errors
     /// One line that says what to do.
@@ -40,7 +42,6 @@ impl KeyText<'_> {
                 rule.may_moderate,
                 rule.may_list,
                 rule.end,
-                rule.from,
                 rule.name.clone(),
             )
         };
@@ -59,6 +60,13 @@ impl KeyText<'_> {
                         "the key of {who} has lines with different permissions or limits: choose one with --line"
                     ));
                 }
+                if grant.from.is_some() {
+                    let line = self.line_with_from(lines[0], grant, unix)?;
+                    if !edit.added.contains(&line) && !lines.contains(&&line) {
+                        edit.added.push(line);
+                    }
+                    continue;
+                }
                 let is_new =
                     |pattern: &&Channels| !lines.iter().any(|line| line.channels.contains(pattern));
                 let mut extended = lines[0].clone();
@@ -70,7 +78,44 @@ impl KeyText<'_> {
                 }
             }
         }
-        self.granted(&edit, Vec::new())
+        let mut granted = self.granted(&edit, Vec::new())?;
+        granted.rules.extend(edit.added);
+        Ok(granted)
+    }
+
+    /// `from=` applies to a whole line, so the channels get a line of their own.
+    fn line_with_from(&self, holder: &Rule, grant: &Grant, unix: u64) -> Result<Rule, String> {
+        let who = &holder.who;
+        if !holder.rights.may_read() || grant.from.is_some_and(|from| holder.is_expired(from)) {
+            return Err(format!(
+                "a key of {who} is write-only, or expires before --from: omit --from"
+            ));
+        }
+        if holder.key.as_ref() == self.shared {
+            return Err(format!(
+                "--from would hide nothing, because {who} has the shared key"
+            ));
+        }
+        // The earliest value among the lines that apply counts (V4.5).
+        for (number, rule) in &self.lines.rules {
+            let applies = (rule.key.is_none() || rule.key == holder.key) && !rule.is_expired(unix);
+            let reads_older = rule.rights.may_read() && rule.from < grant.from;
+            let is_granted =
+                |listed: &&Channels| grant.channels.iter().any(|new| overlap(listed, new));
+            if applies
+                && reads_older
+                && let Some(listed) = rule.channels.iter().find(is_granted)
+            {
+                return Err(format!(
+                    "line {number} already lets {who} read older messages of '{}': remove that first, or omit --from",
+                    write(listed)
+                ));
+            }
+        }
+        let mut line = holder.clone();
+        line.channels.clone_from(&grant.channels);
+        line.from = grant.from;
+        Ok(line)
     }
 
     /// Removes the channels from each key that is valid at `unix`.

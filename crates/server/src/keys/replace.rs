@@ -77,7 +77,7 @@ impl KeyText<'_> {
     }
 
     /// A file has an error if one of its keys ends with another. A random key often ends with a very short one.
-    fn distinct_key(&self) -> Result<Option<Key>, String> {
+    pub(crate) fn distinct_key(&self) -> Result<Option<Key>, String> {
         for _ in 0..1000 {
             let key = new_key()?;
             let bytes = key.as_ref().map_or(&[][..], Key::as_bytes);
@@ -94,10 +94,7 @@ impl KeyText<'_> {
 }
 
 /// 130 random bits.
-///
-/// # Errors
-/// The system provides no random numbers.
-pub(crate) fn new_key() -> Result<Option<Key>, String> {
+fn new_key() -> Result<Option<Key>, String> {
     let mut bytes = [0; 26];
     random::fill(&mut bytes).map_err(|error| error.to_string())?;
     let letter = |byte: u8| b"abcdefghijklmnopqrstuvwxyz234567"[usize::from(byte % 32)];

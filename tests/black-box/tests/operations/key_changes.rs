@@ -11,6 +11,7 @@ use rustix::fs::{FlockOperation, flock};
 use super::{ANNA, GUEST, Operated, key_of};
 
 black_box::shared!(
+    a_grant_hides_older_messages_or_says_that_it_does_not,
     channels_are_granted_and_removed,
     a_replaced_key_opens_nothing,
     a_replaced_key_loses_its_name_on_open_channels,
@@ -18,6 +19,8 @@ black_box::shared!(
 );
 
 black_box::once!(
+    an_invitation_suits_the_encoding_and_the_short_keys_of_its_file,
+    a_near_miss_names_the_label,
     concurrent_commands_lose_no_change,
     an_interrupted_write_leaves_the_file_whole,
     a_second_invitation_points_to_grant,
@@ -189,4 +192,76 @@ fn a_client_that_asks_for_its_name_reports_a_block(binary: &Binary) {
     let error = blocking::Client::connect(&host.server.url(), options).err();
     let error = error.expect("the client has waited for the end of the block");
     assert!(error.to_string().contains("blocked"), "{error}");
+}
+
+fn a_grant_hides_older_messages_or_says_that_it_does_not(binary: &Binary) {
+    let host = Operated::start(binary, "", "");
+    for channel in ["club", "xmas"] {
+        assert_eq!(host.post(ANNA, channel, "old").status, 200);
+    }
+    host.output("grant guest -c xmas --from now");
+    assert_eq!(host.post(ANNA, "xmas", "new").status, 200);
+    for (channel, expected) in [("club", "old"), ("xmas", "new")] {
+        let args = [
+            "sub",
+            &host.server.url(),
+            "--insecure",
+            "--history",
+            "-c",
+            channel,
+        ];
+        let read = Tool::start(binary, &args, &[("MLES_KEY", GUEST)]).wait();
+        assert!(
+            matches!(&read.stdout[..], [line] if line.ends_with(expected)),
+            "{read:?}"
+        );
+    }
+    host.run("grant anna -c xmas --from now")
+        .assert_error("already lets anna read older messages of '*'");
+    let plain = host.run("grant guest -c garden");
+    assert!(
+        plain
+            .stderr
+            .concat()
+            .contains("can read all earlier messages"),
+        "{plain:?}"
+    );
+}
+
+fn a_near_miss_names_the_label(binary: &Binary) {
+    let folder = TempDir::new();
+    let keys = folder.file("keys", &format!("tomek {GUEST} read a name=Tomasz"));
+    for (line, expected) in [
+        ("revoke Tomek", "the label 'tomek'"),
+        ("invite Tomasz --replace", "the label 'tomek'"),
+        ("invite Tomek --show", "the label 'tomek'"),
+        ("grant tomke -c b", "the label 'tomek'"),
+        (
+            "invite phone --name Tomasz -c a",
+            "keys of tomek stay valid",
+        ),
+    ] {
+        let ended = start(binary, &format!("{line} --keys {keys}")).wait();
+        assert!(ended.stderr.concat().contains(expected), "{ended:?}");
+    }
+}
+
+fn an_invitation_suits_the_encoding_and_the_short_keys_of_its_file(binary: &Binary) {
+    let folder = TempDir::new();
+    let keys = folder.file("keys", "");
+    // Only a new key that ends with a digit differs from all of these.
+    let text = String::from_iter(('a'..='z').map(|key| format!("guest {key} read club\r")));
+    let utf16 = Vec::from_iter(
+        format!("\u{feff}{text}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes),
+    );
+    for before in [text.into_bytes(), utf16] {
+        fs::write(&keys, &before).unwrap();
+        let [added, shown] = ["-c a", "--show"]
+            .map(|rest| start(binary, &format!("invite bob {rest} --keys {keys}")).wait());
+        added.assert_code(0);
+        assert_eq!(added.stdout, shown.stdout);
+        assert!(fs::read(&keys).unwrap().starts_with(&before));
+    }
 }

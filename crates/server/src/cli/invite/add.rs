@@ -1,5 +1,6 @@
 //! `invite`: makes a key, appends its line to the file of keys, and prints the link.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,19 +14,19 @@ use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::locked_file::LockedFile;
 use crate::cli::shared::terminal::say;
 use crate::cli::shared::{hint, key_file, qr_code};
-use crate::keys::replace::new_key;
+use crate::encoded_text;
+use crate::keys::edit::KeyText;
+use crate::keys::labels;
 use crate::keys::{self, KeyList, KeysWatch};
 
 pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let mut invitation = command.invitation;
-    let key = new_key()?;
-    (invitation.line.0.key, invitation.link.key) = (key.clone(), key);
+    let mut locked = LockedFile::open_or_create(&invitation.file.path)?;
+    let (before, is_new) = (locked.content().to_vec(), locked.is_new);
+    let (after, list) = with_line(&mut invitation, &before)?;
     let Invitation {
         file, line, link, ..
     } = &invitation;
-    let mut locked = LockedFile::open_or_create(&file.path)?;
-    let (before, is_new) = (locked.content().to_vec(), locked.is_new);
-    let (after, list) = with_line(&invitation, &before)?;
     locked.write(&after)?;
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
     drop(locked);
@@ -90,9 +91,11 @@ pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
         .collect();
     if valid.is_empty() {
         let path = file.path.display();
-        return Err(format!(
-            "'{path}' has no valid key of {who}: to add one, give --channel in place of --show"
-        ));
+        let advice = labels::suggestion(list.lines.iter().map(|(_, line)| &line.0), who);
+        let advice = advice
+            .as_deref()
+            .unwrap_or("to add one, give --channel in place of --show");
+        return Err(format!("'{path}' has no valid key of {who}: {advice}"));
     }
     for line in valid {
         print_link(&invitation.link_for(&line.0))?;
@@ -117,14 +120,15 @@ pub(super) fn private_note(rule: &Rule) -> Option<String> {
 /// What the host has to know. `list` includes the new line.
 fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
     let rule = &invitation.line.0;
-    let (who, now) = (&rule.who, key_file::now());
-    let mut others = list
+    let now = key_file::now();
+    let others = list
         .lines
         .iter()
         .map(|(_, line)| &line.0)
         .filter(|other| other.key != rule.key);
-    let has_other_key =
-        others.any(|other| other.who == *who && other.key.is_some() && !other.is_expired(now));
+    let valid = others.filter(|other| other.key.is_some() && !other.is_expired(now));
+    let earlier = valid.filter(|other| labels::have_one_holder(rule, other));
+    let earlier = BTreeSet::from_iter(earlier.map(|other| &*other.who));
     let channel = match invitation.link.channel {
         Some(_) => "",
         None => " --channel NAME",
@@ -140,7 +144,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
         (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
-        has_other_key.then(|| format!("The earlier keys of {who} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.")),
+        earlier.first().map(|who| format!("The earlier keys of {} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.", Vec::from_iter(earlier.iter().copied()).join(" and "))),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
         is_first.then(|| "Restart the server with mles restart: until then it does not use this file.".to_owned()),
@@ -148,35 +152,28 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
     notes.into_iter().flatten().collect()
 }
 
-/// The file with the new line, if the server will find the line in it.
+/// Draws the key. Returns the file with the new line, if the server will find the line in it.
 pub(crate) fn with_line(
-    invitation: &Invitation,
+    invitation: &mut Invitation,
     before: &[u8],
 ) -> Result<(Vec<u8>, KeyList), String> {
     let Invitation {
         file,
         line,
+        link,
         shared_key,
         ..
     } = invitation;
-    let end = if before.contains(&b'\r') {
-        "\r\n"
-    } else {
-        "\n"
-    };
-    let start = match before.last() {
-        None => keys::HEADING,
-        Some(b'\n') => "",
-        Some(_) => end,
-    };
-    let addition = format!("{start}{line}{end}");
     let parse = |bytes: &[u8]| KeyList::parse(&text::decode(bytes), shared_key.as_ref());
     let mistake = |mistakes| keys::first_mistake(&keys::about(file, mistakes));
     let count = match text::decode(before).trim_ascii() {
         [] => 0,
         _ => parse(before).map_err(mistake)?.lines.len(),
     };
-    let after = [before, addition.as_bytes()].concat();
+    line.0.key = KeyText::new(before, shared_key.as_ref())?.distinct_key()?;
+    link.key.clone_from(&line.0.key);
+    let heading = if before.is_empty() { keys::HEADING } else { "" };
+    let after = encoded_text::append(before, &format!("{heading}{line}\n"));
     if after.len() as u64 > keys::BYTES_MAX || count == keys::LINES_MAX {
         return Err(format!(
             "'{}' is full: delete lines that are not used",

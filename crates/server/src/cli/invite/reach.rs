@@ -7,8 +7,13 @@ use crate::config::Settings;
 use crate::keys::write_from;
 
 /// `None` for a write-only key. `settings` are those of the server, if they are known. `unix` is the time in
-/// microseconds since 1970.
-pub(super) fn describe(rule: &Rule, settings: Option<&Settings>, unix: u64) -> Option<String> {
+/// microseconds since 1970. `advice` says how to hide older messages.
+pub(crate) fn describe(
+    rule: &Rule,
+    settings: Option<&Settings>,
+    unix: u64,
+    advice: &str,
+) -> Option<String> {
     let kept = settings.map_or(
         Some("all earlier messages that the server keeps".to_owned()),
         |it| kept(rule, it),
@@ -21,7 +26,7 @@ pub(super) fn describe(rule: &Rule, settings: Option<&Settings>, unix: u64) -> O
             )
         }
         (Some(kept), None) => {
-            format!("The key can read {kept}. A key that you create with --from now can't.")
+            format!("The key can read {kept}. {advice}")
         }
         (Some(kept), Some(from)) if from < unix => {
             format!(
@@ -32,6 +37,11 @@ pub(super) fn describe(rule: &Rule, settings: Option<&Settings>, unix: u64) -> O
         (None, _) | (_, Some(_)) => "The key can read only new messages.".to_owned(),
     };
     rule.rights.may_read().then_some(text)
+}
+
+/// Without a configuration file or an archive, the server probably has options that a command can't see.
+pub(crate) fn known(settings: &Settings) -> Option<&Settings> {
+    (settings.file.is_some() || !settings.archive.retentions.keeps_nothing()).then_some(settings)
 }
 
 /// What the server keeps of the rule's channels. `None` if it keeps nothing.
@@ -93,7 +103,7 @@ mod tests {
         let (settings, ..) = Settings::read(args.split(' ').map(Into::into), &|_| None).unwrap();
         let rule = |rest| Line::parse(&format!("bob key {rest}")).unwrap().unwrap().0;
         for (rest, expected) in [
-            ("read a.family", "up to 1y old. A key that"),
+            ("read a.family", "up to 1y old. Hide them."),
             ("read a.cam.door*", "up to 7d old"),
             ("read a.cam.door,a.family", "up to 1y old"),
             ("read a.cam*", "of any age"),
@@ -106,11 +116,14 @@ mod tests {
             ("read a from=2027-02-01", "only new messages"),
             ("read a from=2027-03-01", "no messages until 2027-03-01"),
         ] {
-            let text = describe(&rule(rest), Some(&settings), NOW).unwrap();
+            let text = describe(&rule(rest), Some(&settings), NOW, "Hide them.").unwrap();
             assert!(text.contains(expected), "{rest}: {text}");
         }
-        assert_eq!(describe(&rule("write a"), Some(&settings), NOW), None);
-        let unknown = describe(&rule("read a"), None, NOW).unwrap();
+        assert_eq!(
+            describe(&rule("write a"), Some(&settings), NOW, "Hide them."),
+            None
+        );
+        let unknown = describe(&rule("read a"), None, NOW, "Hide them.").unwrap();
         assert!(unknown.contains("all earlier messages that the server keeps"));
     }
 }

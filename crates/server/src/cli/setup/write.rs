@@ -13,8 +13,8 @@ use crate::cli::invite::Invitation;
 use crate::cli::invite::add::{print_link, with_line};
 use crate::cli::shared::locked_file::{LockedFile, explain};
 use crate::cli::shared::{hint, key_file, qr_code};
-use crate::keys::replace::new_key;
 use crate::keys::{self, KeyList, Line};
+use crate::program::banner::shell_word;
 
 /// Only the link goes to stdout.
 pub(super) fn run(command: &SetupCommand) -> Result<ExitCode, String> {
@@ -110,6 +110,16 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
         invitation.file.path.display(),
         Line(rule.clone()).explain(0)
     ));
+    for other in valid
+        .iter()
+        .filter(|other| other.may_moderate && after != before)
+    {
+        let revoke = hint::command(&format!("revoke {}", shell_word(other.who.to_string())));
+        notes.push(format!(
+            "The moderator key of {} stays valid. If that name was an error, run: {revoke}",
+            other.who
+        ));
+    }
     for open in valid.into_iter().filter(|rule| rule.key.is_none()) {
         notes.push(format!(
             "warning: the key file still admits strangers: {}",
@@ -165,7 +175,6 @@ fn operator_key(
         ));
     }
     let mut invitation = invitation.clone();
-    invitation.line.0.key = new_key()?;
-    let (content, _) = with_line(&invitation, content)?;
+    let (content, _) = with_line(&mut invitation, content)?;
     Ok((invitation.line.0, content))
 }

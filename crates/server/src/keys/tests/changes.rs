@@ -14,6 +14,7 @@ fn for_bob(channel: &str) -> Grant {
     Grant {
         labels: vec!["bob".into()],
         line: None,
+        from: None,
         channels: vec![patterns::parse(channel).unwrap()],
     }
 }

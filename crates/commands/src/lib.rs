@@ -17,7 +17,7 @@ use mles_server::config::{CommandConfig, Config, Settings, Task, variable_warnin
 #[cfg(feature = "history")]
 use mles_server::internal::progress;
 use mles_server::internal::terminal::{exit_code, say};
-use mles_server::internal::{qr_code, run_command};
+use mles_server::internal::{qr_code, run_command, warn_of_unknown_zone};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
@@ -75,7 +75,10 @@ fn history(_: &mles_server::internal::HistoryRequest) -> Result<ExitCode, String
 /// Runs a client and returns its exit code.
 pub fn run(config: &CommandConfig) -> ExitCode {
     exit_code(options(config).and_then(|options| match &config.task {
-        Task::Talk { plain } if chat::is_wanted() => chat::run(config, options, !plain),
+        Task::Talk { plain } if chat::is_wanted() => {
+            warn_of_unknown_zone();
+            chat::run(config, options, !plain)
+        }
         Task::Talk { .. } => talk::run(config, options),
         Task::Pub(task) => publish::run(config, options, task),
         Task::Sub(wanted) if config.feed.is_some() => feed::run(config, options, *wanted),

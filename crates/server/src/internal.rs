@@ -20,6 +20,7 @@ pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::edit::KeyText;
 pub use crate::keys::patterns::{text_of, wildcard_warning};
+pub use crate::time::warn_of_unknown_zone;
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
 /// if the result is wrong.

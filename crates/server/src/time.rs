@@ -8,6 +8,8 @@ use jiff::{Span, SpanRelativeTo, Timestamp};
 use mles_common::io::units;
 use mles_sansio::history::Retention;
 
+use crate::cli::shared::terminal::say;
+
 pub(crate) mod fuzz;
 
 /// Completes an error message.
@@ -72,7 +74,22 @@ impl Parser {
                 .then(|| zone.to_datetime(self.now).date().to_datetime(time))
         };
         let civil = text.parse::<DateTime>().ok().or_else(today)?;
+        if zone.is_unknown() {
+            warn_of_unknown_zone();
+        }
         zone.to_timestamp(civil).ok()
+    }
+}
+
+/// Warns the user of a command if the local time zone is set, but can't be loaded.
+pub fn warn_of_unknown_zone() {
+    let name =
+        std::env::var_os("TZ").or_else(|| Some(std::fs::read_link("/etc/localtime").ok()?.into()));
+    let name = name.unwrap_or_default().to_string_lossy().into_owned();
+    if !name.is_empty() && !name.ends_with("UTC") && TimeZone::system().is_unknown() {
+        say(&format!(
+            "warning: the time zone '{name}' is unknown, so times are in UTC: set TZ to a name such as Europe/Helsinki, and install tzdata"
+        ));
     }
 }
 

@@ -18,7 +18,7 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
-use crate::cli::shared::hint;
+use crate::cli::shared::{hint, locked_file};
 use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
 use crate::history::config::ArchiveSettings;
 use crate::keys::KeysWatch;
@@ -149,7 +149,16 @@ impl Startup {
         for name in config::unknown_variables(std::env::vars_os().map(|(name, _)| name)) {
             tracing::warn!("unknown environment variable {name}: see mles --help");
         }
-        for warning in key_warnings.into_iter().flatten().chain(config.warnings()) {
+        let leftover = config
+            .keys
+            .as_ref()
+            .and_then(|file| locked_file::remove_leftover(&file.path));
+        for warning in key_warnings
+            .into_iter()
+            .flatten()
+            .chain(leftover)
+            .chain(config.warnings())
+        {
             tracing::warn!("{warning}");
         }
         for remark in &bound.log_lines {

@@ -19,6 +19,8 @@ black_box::shared!(
 );
 
 black_box::once!(
+    an_unknown_time_zone_is_reported_if_it_matters,
+    the_copy_from_an_interrupted_command_is_removed,
     an_invitation_suits_the_encoding_and_the_short_keys_of_its_file,
     a_near_miss_names_the_label,
     concurrent_commands_lose_no_change,
@@ -223,14 +225,14 @@ fn a_grant_hides_older_messages_or_says_that_it_does_not(binary: &Binary) {
         plain
             .stderr
             .concat()
-            .contains("can read all earlier messages"),
+            .contains("can read the recent messages"),
         "{plain:?}"
     );
 }
 
 fn a_near_miss_names_the_label(binary: &Binary) {
     let folder = TempDir::new();
-    let keys = folder.file("keys", &format!("tomek {GUEST} read a name=Tomasz"));
+    let keys = folder.file("keys", format!("tomek {GUEST} read a name=Tomasz"));
     for (line, expected) in [
         ("revoke Tomek", "the label 'tomek'"),
         ("invite Tomasz --replace", "the label 'tomek'"),
@@ -263,5 +265,46 @@ fn an_invitation_suits_the_encoding_and_the_short_keys_of_its_file(binary: &Bina
         added.assert_code(0);
         assert_eq!(added.stdout, shown.stdout);
         assert!(fs::read(&keys).unwrap().starts_with(&before));
+    }
+}
+
+fn the_copy_from_an_interrupted_command_is_removed(binary: &Binary) {
+    let folder = TempDir::new();
+    let keys = folder.file("keys", format!("guest {GUEST} read a"));
+    let leave_copy = || folder.file("keys.mles-edit", "");
+    for line in ["invite guest --show", "revoke nobody"] {
+        let copy = leave_copy();
+        start(binary, &format!("{line} --keys {keys}")).wait();
+        assert!(!fs::exists(copy).unwrap(), "{line}");
+    }
+    for (lock, stays) in [
+        (FlockOperation::LockExclusive, true),
+        (FlockOperation::Unlock, false),
+    ] {
+        let copy = leave_copy();
+        let file = File::open(&keys).unwrap();
+        flock(&file, lock).unwrap();
+        let _server = black_box::Launch::new(binary)
+            .line(&format!("--keys {keys}"))
+            .start();
+        assert_eq!(fs::exists(copy).unwrap(), stays);
+    }
+}
+
+fn an_unknown_time_zone_is_reported_if_it_matters(binary: &Binary) {
+    let folder = TempDir::new();
+    let keys = folder.file("keys", "#");
+    for (zone, time, warns) in [
+        ("Europe/Helsinky", "18:00", true),
+        ("Europe/Helsinky", "now", false),
+        ("EET-2", "18:00", false),
+    ] {
+        let args = ["grant", "bob", "-c", "a", "--from", time, "--keys", &keys];
+        let ended = Tool::start(binary, &args, &[("TZ", zone)]).wait();
+        assert_eq!(
+            ended.stderr.concat().contains("times are in UTC"),
+            warns,
+            "{ended:?}"
+        );
     }
 }

@@ -11,7 +11,7 @@ use mles_common::io::text;
 use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::{Invitation, InviteCommand, is_omitted_from_links};
-use crate::cli::shared::locked_file::LockedFile;
+use crate::cli::shared::locked_file::{LockedFile, remove_leftover};
 use crate::cli::shared::terminal::say;
 use crate::cli::shared::{hint, key_file, qr_code};
 use crate::encoded_text;
@@ -81,6 +81,7 @@ pub(crate) fn print_link(link: &Link) -> Result<(), String> {
 /// Prints the link of each valid line of WHO.
 pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
     let (file, who) = (&invitation.file, &invitation.line.0.who);
+    remove_leftover(&file.path).inspect(|warning| say(&format!("warning: {warning}")));
     let content = file.read(2 * keys::BYTES_MAX)?;
     let list = KeyList::parse(&text::decode(&content), invitation.shared_key.as_ref());
     let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;

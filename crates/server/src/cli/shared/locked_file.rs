@@ -17,6 +17,9 @@ use rustix::io::Errno;
 use super::terminal::say;
 use crate::keys::BYTES_MAX;
 
+/// The suffix of the second file during a change.
+const ASIDE: &str = ".mles-edit";
+
 /// Other commands wait until this is dropped. Each error is one line that says what to do.
 pub struct LockedFile {
     file: File,
@@ -59,10 +62,12 @@ impl LockedFile {
                 flock(&file, FlockOperation::LockExclusive)?;
             }
             if is_at(&file, path)? {
+                let path = path.canonicalize()?;
+                let _ = fs::remove_file(with_suffix(&path, ASIDE)); // Only a crash leaves one.
                 let content = read(&file)?;
                 return Ok(Self {
                     file,
-                    path: path.canonicalize()?,
+                    path,
                     content,
                     is_new,
                 });
@@ -90,8 +95,7 @@ impl LockedFile {
         if !is_at(&self.file, &self.path)? || fs::read(&self.path)? != self.content {
             return Err(io::Error::other("another program has just changed it"));
         }
-        let aside = with_suffix(&self.path, ".mles-edit");
-        let _ = fs::remove_file(&aside); // Only a crash leaves one.
+        let aside = with_suffix(&self.path, ASIDE);
         // A mounted file, a read-only directory or a full disk allows no stand-in, and must not prevent a revocation.
         let stand_in = self
             .copy(&aside, content)
@@ -148,6 +152,22 @@ impl Drop for LockedFile {
             let _ = fs::remove_file(&self.path);
         }
     }
+}
+
+/// Removes the copy that a crash has left, unless a command is at work. Returns a warning if that fails.
+pub(crate) fn remove_leftover(path: &Path) -> Option<String> {
+    let aside =
+        Some(with_suffix(&path.canonicalize().ok()?, ASIDE)).filter(|aside| aside.exists())?;
+    let file = File::open(path).ok()?;
+    flock(&file, FlockOperation::NonBlockingLockShared).ok()?;
+    if !is_at(&file, path).ok()? {
+        return None;
+    }
+    let error = fs::remove_file(&aside).err().filter(|_| aside.exists())?;
+    Some(format!(
+        "can't remove '{}', a copy from an interrupted command: {error}; delete it",
+        aside.display()
+    ))
 }
 
 fn is_at(file: &File, path: &Path) -> io::Result<bool> {

@@ -9,6 +9,7 @@ use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_p
 black_box::suite!(three_commands_give_a_closed_server_and_a_link,);
 
 black_box::once!(
+    a_former_address_is_reported_and_one_command_changes_it,
     a_corrected_name_points_to_the_earlier_key,
     the_commands_in_the_banner_of_a_closed_server_work,
     the_address_selects_the_certificate_and_appears_in_later_links,
@@ -100,6 +101,13 @@ fn the_address_selects_the_certificate_and_appears_in_later_links(binary: &Binar
             "192.168.1.20",
             "tls-self-signed",
             "192.168.1.20:8077/mles/",
+        ),
+        ("", "a.ts.net", "tls-self-signed", "a.ts.net:8077/mles/"),
+        (
+            "",
+            "a.speedport.ip",
+            "tls-self-signed",
+            "a.speedport.ip:8077/mles/",
         ),
         ("", "fd00::1", "tls-self-signed", "[fd00::1]:8077/mles/"),
         (
@@ -299,4 +307,34 @@ fn a_corrected_name_points_to_the_earlier_key(binary: &Binary) {
             .contains(&format!("revoke alcie --config {config}")),
         "{second:?}"
     );
+}
+
+fn a_former_address_is_reported_and_one_command_changes_it(binary: &Binary) {
+    for (before, old, new, warns) in [
+        ("", "10.213.77.91", "nas.local", true),
+        ("", "example.org", "example.net", false),
+        (
+            "public-url = '10.213.77.91:8077'",
+            "10.213.77.91",
+            "nas.local",
+            false,
+        ),
+    ] {
+        let folder = TempDir::new();
+        let config = folder.file("mles.toml", before);
+        let run = |line: &str| run(binary, line, &[("MLES_CONFIG", &config)]);
+        let expected = link(&run(&format!("setup {old} --name A"))).replace(old, new);
+        let shown = run("invite a --show");
+        assert_eq!(
+            shown.stderr.concat().contains("setup --change-address"),
+            warns,
+            "{shown:?}"
+        );
+        run(&format!("setup {new} --name A")).assert_code(2);
+        assert_eq!(
+            link(&run(&format!("setup {new} --change-address"))),
+            expected
+        );
+        assert_eq!(link(&run("invite a --show")), expected);
+    }
 }

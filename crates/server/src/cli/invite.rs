@@ -14,6 +14,7 @@ use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
+use super::setup::former_address_warning;
 use super::shared::{arguments, key_file_location};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
@@ -60,6 +61,8 @@ pub struct InviteCommand {
     /// Present for `--replace`. The invitation's line then contains only WHO, and the date of `--until`.
     #[doc(hidden)]
     pub replace: Option<KeysToReplace>,
+    /// Says that the address in the link is out of date.
+    warning: Option<String>,
 }
 
 /// The arguments of `mles invite --replace`.
@@ -108,8 +111,8 @@ fn link_for(address: String, rule: &Rule) -> Link {
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let command = load(args, env)?;
     Ok(match &command.replace {
-        Some(keys) => replace::run(&command.invitation, keys)?,
-        None if command.show => add::show(&command.invitation)?,
+        Some(keys) => replace::run(&command.invitation, keys, command.warning)?,
+        None if command.show => add::show(&command.invitation, command.warning.as_ref())?,
         None => add::run(command)?,
     })
 }
@@ -156,6 +159,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         reach,
         show,
         replace,
+        warning: former_address_warning(&settings)
+            .filter(|_| given.url.is_none())
+            .map(|warning| format!("warning: {warning}")),
     })
 }
 

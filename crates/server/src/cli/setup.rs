@@ -8,11 +8,11 @@ use mles_common::io::text::{is_blank, unquoted};
 use unicode_normalization::UnicodeNormalization;
 
 use super::invite::{Invitation, invitation_for_operator};
-use super::shared::{arguments, key_file_location};
+use super::shared::{arguments, key_file, key_file_location};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
-use crate::keys::parse_who;
+use crate::keys::{self, KeyList, parse_who};
 use crate::program::banner::shell_word;
 use crate::tls::self_signed::data_directory;
 
@@ -24,6 +24,7 @@ mod write;
 
 use draft::Draft;
 use installation::Installation;
+pub(crate) use local_address::former_address_warning;
 
 /// Set up a closed server. This command writes a configuration and a key file, and prints your own
 /// link and the command that starts the server.
@@ -45,8 +46,18 @@ pub(super) struct Options {
     domain: Option<String>,
 
     /// Your name in the chat.
-    #[arg(short = 'u', long, value_name = "NAME")]
-    name: String,
+    #[arg(
+        short = 'u',
+        long,
+        value_name = "NAME",
+        required_unless_present = "change_address"
+    )]
+    name: Option<String>,
+
+    /// Replace the address of an existing server with DOMAIN, and change nothing else. All keys
+    /// stay valid, but users need links with the new address.
+    #[arg(long, verbatim_doc_comment)]
+    change_address: bool,
 
     /// Channel that your link opens.
     #[arg(short, long, value_name = "NAME", default_value = "family")]
@@ -85,12 +96,22 @@ fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
     let path = config_path(given.config, env)?;
     let installation = Installation::of(&path, env);
     let mut draft = Draft::read(&path, env)?;
-    address::add(&mut draft, given.domain.as_deref(), installation)?;
-    draft.add_features(installation)?;
+    address::add(
+        &mut draft,
+        given.domain.as_deref(),
+        given.change_address,
+        installation,
+    )?;
+    if !given.change_address {
+        draft.add_features(installation)?;
+    }
     let settings = draft.settings()?;
+    let name = given
+        .name
+        .map_or_else(|| operator_name(&settings), Ok)
+        .map_err(error)?;
     let invitation =
-        invitation_for_operator(label_for(&given.name), given.name, given.channel, &settings)
-            .map_err(error)?;
+        invitation_for_operator(label_for(&name), name, given.channel, &settings).map_err(error)?;
     let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
     if real(&invitation.file.path) == real(&path) {
         return Err(error(
@@ -98,8 +119,13 @@ fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
         ));
     }
     let restart = installation::restart_options(&settings, &path, env);
+    let mut notes = installation.notes(&settings, restart.is_some());
+    notes.extend(former_address_warning(&settings).map(|warning| format!("warning: {warning}")));
+    if given.change_address {
+        notes.push("Send each user the new link from mles invite WHO --show. Browsers keep private channels separately for each address, so users need those links again, too.".to_owned());
+    }
     Ok(SetupCommand {
-        notes: installation.notes(&settings, restart.is_some()),
+        notes,
         next_steps: installation.next_steps(&path, &settings, &invitation.link, restart, env),
         after: draft.content()?,
         added: draft.added_keys(),
@@ -107,6 +133,23 @@ fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
         invitation,
         path,
     })
+}
+
+/// The bound name of the first valid moderator key.
+fn operator_name(settings: &Settings) -> Result<String, String> {
+    let file = settings
+        .config
+        .keys
+        .as_ref()
+        .ok_or("this configuration is not from mles setup: change the address in an editor")?;
+    let list = KeyList::read(file, None).map_err(|errors| keys::first_mistake(&errors))?;
+    let rules = list.lines.iter().map(|(_, line)| &line.0);
+    let mut moderators =
+        rules.filter(|rule| rule.may_moderate && !rule.is_expired(key_file::now()));
+    let name = moderators.find_map(|rule| rule.name.as_deref());
+    Ok(name
+        .ok_or("no moderator key has a name: add --name NAME")?
+        .to_owned())
 }
 
 /// Warns an operator who has run `mles setup`, but starts an open server without that configuration.

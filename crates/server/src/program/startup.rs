@@ -18,6 +18,7 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
+use crate::cli::setup;
 use crate::cli::shared::{hint, locked_file};
 use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
 use crate::history::config::ArchiveSettings;
@@ -81,7 +82,11 @@ fn run_with_loader(
     let filter = std::env::var_os("RUST_LOG");
     let logging = logging::start(settings.config.log_format, filter.as_deref());
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
-    if let Some(warning) = crate::cli::setup::unused_config_warning(&settings, &env) {
+    let unused = setup::unused_config_warning(&settings, &env);
+    for warning in unused
+        .into_iter()
+        .chain(setup::former_address_warning(&settings))
+    {
         tracing::warn!("{warning}");
     }
     let ended = logging.and_then(|()| server(settings));

@@ -44,6 +44,7 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     )];
     lines.extend(command.reach);
     lines.extend(notes(&invitation, &list, before.is_empty(), is_private));
+    lines.extend(command.warning);
     let number = list.lines.last().map_or(0, |(number, _)| *number);
     for warning in list.warnings(file) {
         if warning.contains(&format!(", line {number}: ")) {
@@ -79,7 +80,7 @@ pub(crate) fn print_link(link: &Link) -> Result<(), String> {
 }
 
 /// Prints the link of each valid line of WHO.
-pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
+pub(super) fn show(invitation: &Invitation, warning: Option<&String>) -> Result<ExitCode, String> {
     let (file, who) = (&invitation.file, &invitation.line.0.who);
     remove_leftover(&file.path).inspect(|warning| say(&format!("warning: {warning}")));
     let content = file.read(2 * keys::BYTES_MAX)?;
@@ -100,7 +101,12 @@ pub(super) fn show(invitation: &Invitation) -> Result<ExitCode, String> {
     }
     for line in valid {
         print_link(&invitation.link_for(&line.0))?;
-        let notes = Vec::from_iter([line.explain(now)].into_iter().chain(private_note(&line.0)));
+        let notes = Vec::from_iter(
+            [line.explain(now)]
+                .into_iter()
+                .chain(private_note(&line.0))
+                .chain(warning.cloned()),
+        );
         show_notes(invitation, &line.0, &notes, None);
     }
     Ok(ExitCode::SUCCESS)

@@ -12,7 +12,11 @@ use crate::cli::shared::{hint, key_file};
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
 
-pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitCode, String> {
+pub(super) fn run(
+    invitation: &Invitation,
+    keys: &KeysToReplace,
+    warning: Option<String>,
+) -> Result<ExitCode, String> {
     let Rule { who, end, .. } = &invitation.line.0;
     let path = invitation.file.path.display();
     let unchanged = |why| format!("'{path}' is unchanged: {why}");
@@ -74,6 +78,7 @@ pub(super) fn run(invitation: &Invitation, keys: &KeysToReplace) -> Result<ExitC
             "warning: {error}; the new link works only after you fix the file"
         ));
     }
+    notes.extend(warning);
     let again = hint::show_links(who);
     if let [lines] = &replacement.keys[..] {
         show_notes(invitation, &for_link(lines), &notes, Some(&again));

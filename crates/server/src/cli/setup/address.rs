@@ -12,17 +12,11 @@ use crate::config::exit::Exit;
 use crate::config::page_address::{PAGE, parse_page};
 use crate::program::banner;
 
-/// No public certificate authority signs names with these endings.
-const LOCAL_ENDINGS: [&str; 8] = [
-    ".local",
-    ".localdomain",
-    ".localhost",
-    ".lan",
-    ".home",
-    ".home.arpa",
-    ".internal",
-    ".fritz.box",
-];
+/// A public certificate authority can't reach names in these domains: reserved ones, those that are customary in
+/// private networks, and those of routers and VPNs.
+const LOCAL_DOMAINS: &str = "alt example home.arpa internal invalid local localhost onion test \
+    corp domain home homelab intern intra intranet lab lan localdomain localnet mail priv private vpn workgroup \
+    attlocal.net easy.box fritz.box gateway ip kabel.box o2.box router station netbird.cloud ts.net";
 
 const ABOUT_LINKS: &str = "The address in invitation links.";
 
@@ -76,9 +70,10 @@ impl Target {
     }
 
     fn is_public(&self) -> bool {
-        let is_local = LOCAL_ENDINGS
-            .iter()
-            .any(|ending| self.host.ends_with(ending));
+        let host = format!(".{}", self.host);
+        let is_local = LOCAL_DOMAINS
+            .split(' ')
+            .any(|domain| host.ends_with(&format!(".{domain}")));
         self.host.contains('.') && !is_local && self.host.parse::<IpAddr>().is_err()
     }
 }
@@ -86,6 +81,7 @@ impl Target {
 pub(super) fn add(
     draft: &mut Draft<'_>,
     domain: Option<&str>,
+    may_change: bool,
     installation: Installation,
 ) -> Result<(), Exit> {
     let settings = draft.settings()?;
@@ -101,15 +97,26 @@ pub(super) fn add(
             "the server's address is unknown: give it as DOMAIN, as in mles setup example.org or mles setup 192.168.1.20",
         )
     };
+    let own_address = || {
+        // Other devices can't reach the address of a container.
+        let address = if is_container {
+            None
+        } else {
+            local_address::find()
+        };
+        Target::parse(&address.ok_or_else(unknown)?.to_string())
+    };
     let target = match domain {
         Some(domain) => Target::parse(domain)?,
+        None if may_change && certificate == Some("tls-self-signed") && !is_proxied => {
+            own_address()?
+        }
+        None if may_change => return Err(unknown()),
         None if settings.public_url.is_some() => return Ok(()),
         None if is_proxied || certificate.is_some() || draft.is_given("listen") => {
             return page_of(&settings.config).map(drop).map_err(|_| unknown());
         }
-        // Other devices can't reach the address of a container.
-        None if is_container => return Err(unknown()),
-        None => Target::parse(&local_address::find().ok_or_else(unknown)?.to_string())?,
+        None => own_address()?,
     };
     let path = draft.path.clone();
     let conflict = |key: &str| {
@@ -118,12 +125,20 @@ pub(super) fn add(
             path.display()
         ))
     };
+    let retire = |draft: &mut Draft<'_>, key: &str| {
+        if !may_change {
+            return Err(error(format!(
+                "the setting {key} does not match DOMAIN: omit DOMAIN, or add --change-address"
+            )));
+        }
+        draft.comment_out(key).ok_or_else(|| conflict(key))
+    };
     if let Some(page) = &settings.public_url {
         let given = Target::parse(page)?;
         if given.host != target.host
             || (target.port.is_some() || target.has_path) && *page != target.page
         {
-            return Err(conflict("public-url"));
+            retire(draft, "public-url")?;
         }
     }
     if is_proxied {
@@ -142,6 +157,10 @@ pub(super) fn add(
             if names
                 .iter()
                 .any(|name| name.eq_ignore_ascii_case(&target.host)) => {}
+        Some(key) if names.len() == 1 && (key == "domains") == target.is_public() => {
+            retire(draft, key)?;
+            draft.add(key, &target.host, "The address in the certificate.");
+        }
         Some(key) => return Err(conflict(key)),
         None if target.is_this_machine() && !is_container => {}
         None if target.is_public() => draft.add(
@@ -181,7 +200,8 @@ pub(super) fn add(
             banner::hosts(&addresses, &[target.host])[0]
         )
     };
-    if page_of(&config).as_ref() != Ok(&page) {
+    let was_retired = settings.public_url.is_some() && !draft.is_given("public-url");
+    if was_retired || page_of(&config).as_ref() != Ok(&page) {
         draft.add("public-url", page, ABOUT_LINKS);
     }
     Ok(())

@@ -22,6 +22,8 @@ const HEADING: &str = "# Settings of the Mles server. mles --help lists all sett
 pub(super) struct Draft<'a> {
     pub(super) path: PathBuf,
     pub(super) before: Vec<u8>,
+    /// The content to which the settings are appended.
+    kept: Vec<u8>,
     written: Document,
     added: Vec<Addition>,
     env: Env<'a>,
@@ -50,6 +52,7 @@ impl<'a> Draft<'a> {
         Ok(Self {
             path: path.to_owned(),
             written: Document::parse(&text::decode(&before), path),
+            kept: before.clone(),
             before,
             added: Vec::new(),
             env,
@@ -60,6 +63,18 @@ impl<'a> Draft<'a> {
     pub(super) fn is_given(&self, key: &str) -> bool {
         self.written.contains(key)
             || (self.env)(&settings::get(key).variable()).is_some_and(|value| !value.is_empty())
+    }
+
+    /// Turns a setting into a comment, after which the caller must add its new value. Fails if the setting has several
+    /// lines, or comes from a variable.
+    pub(super) fn comment_out(&mut self, key: &str) -> Option<()> {
+        self.kept = encoded_text::map_lines(&self.kept, |line| {
+            Document::parse(line, &self.path)
+                .contains(key)
+                .then(|| [b"# ", line].concat())
+        });
+        self.written = Document::parse(&text::decode(&self.kept), &self.path);
+        (!self.written.damaged && !self.is_given(key)).then_some(())
     }
 
     /// Appends a setting, unless the file has it.
@@ -156,7 +171,7 @@ impl<'a> Draft<'a> {
             };
             lines += &format!("\n# {comment}\n{key} = {value}\n");
         }
-        let content = encoded_text::append(&self.before, &lines);
+        let content = encoded_text::append(&self.kept, &lines);
         let read = Document::parse(&text::decode(&content), &self.path);
         match !read.damaged
             && self

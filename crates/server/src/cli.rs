@@ -12,6 +12,7 @@ use crate::config::{CommandConfig, ControlCommand, Exit};
 use crate::program::startup::quit;
 
 mod channels;
+mod check_service;
 pub(crate) mod erase;
 mod grant;
 pub(crate) mod history;
@@ -130,7 +131,9 @@ pub fn run_command(
     control: fn(&ControlCommand) -> Result<ExitCode, String>,
     history: fn(&history::HistoryRequest) -> Result<ExitCode, String>,
 ) -> Option<ExitCode> {
-    let (row, args) = find(std::env::args_os())?;
+    let Some((row, args)) = find(std::env::args_os()) else {
+        return check_service::run();
+    };
     let env: Env<'_> = &|name| std::env::var_os(name);
     let execute = || match row.action {
         Run(run) => run(args, env),

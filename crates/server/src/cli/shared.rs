@@ -14,3 +14,4 @@ pub mod progress;
 pub mod qr_code;
 pub(crate) mod server_location;
 pub mod terminal;
+pub(crate) mod unit;

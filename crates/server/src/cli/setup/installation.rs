@@ -10,6 +10,7 @@ use mles_sansio::access::Channels;
 use crate::cli::shared::hint;
 use crate::cli::shared::key_file_location::{SERVICE_CONFIG, default_config};
 use crate::cli::shared::server_location::{SERVICE_DIRECTORY, ServerLocation};
+use crate::cli::shared::unit::Unit;
 use crate::config::KeySource;
 use crate::config::Settings;
 use crate::config::layer::Env;
@@ -28,20 +29,11 @@ pub(super) enum Installation {
     Manual,
 }
 
-/// Where systemd finds the service.
-const UNIT_DIRECTORIES: [&str; 3] = ["/lib", "/usr/local/lib", "/etc"];
-
 impl Installation {
     pub(super) fn of(config: &Path, env: Env<'_>) -> Self {
-        let has_unit = |directory| {
-            Path::new(directory)
-                .join("systemd/system/mles.service")
-                .exists()
-        };
         if env(IMAGE_VARIABLE).is_some() {
             Self::Container
-        } else if config == Path::new(SERVICE_CONFIG) && UNIT_DIRECTORIES.into_iter().any(has_unit)
-        {
+        } else if config == Path::new(SERVICE_CONFIG) && Unit::read(Path::new("/")).is_some() {
             Self::Service
         } else {
             Self::Manual

@@ -1,0 +1,96 @@
+//! `sudo mles --check-config`: checks the installed service, with its user, its variables and its options.
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+use super::shared::terminal::say;
+use super::shared::unit::Unit;
+
+/// Returns `None` unless this is the service's program, and has no settings of its own to check.
+pub(super) fn run() -> Option<ExitCode> {
+    if !std::env::args_os().skip(1).eq(["--check-config"])
+        || std::env::vars_os().any(|(name, _)| name.as_encoded_bytes().starts_with(b"MLES_"))
+    {
+        return None;
+    }
+    let unit = Unit::read(Path::new("/"))?;
+    let user = unit.words("User").pop()?;
+    let command = unit.words("ExecStart");
+    // Without an option, the check would start itself again.
+    let [program, _, ..] = &command[..] else {
+        return None;
+    };
+    if Path::new(program).canonicalize().ok()? != std::env::current_exe().ok()? {
+        return None;
+    }
+    if !rustix::process::geteuid().is_root() {
+        say("note: this checks only the defaults; to check the service, use sudo");
+        return None;
+    }
+    say(&format!(
+        "note: checking the service as the user {user}: {}",
+        command.join(" ")
+    ));
+    Some(check(&unit, &user, &command).unwrap_or_else(|why| {
+        say(&format!("error: can't check the service: {why}"));
+        ExitCode::from(2)
+    }))
+}
+
+fn check(unit: &Unit, user: &str, command: &[String]) -> Result<ExitCode, String> {
+    if command.iter().any(|word| word.contains('$')) {
+        return Err("its command contains a variable: use mles restart --check".to_owned());
+    }
+    let mut groups = groups_of(user)?;
+    if let Some(group) = unit.words("Group").pop() {
+        groups[0] = group;
+    }
+    groups.extend(unit.words("SupplementaryGroups"));
+    // The standard library can't set supplementary groups, which often give access to a certificate.
+    let output = Command::new("setpriv")
+        .args([
+            "--reuid",
+            user,
+            "--regid",
+            &groups[0],
+            "--groups",
+            &groups.join(","),
+        ])
+        .args(command)
+        .arg("--check-config")
+        .env_clear()
+        .envs(unit.variables()?)
+        .current_dir(
+            unit.words("WorkingDirectory")
+                .last()
+                .map_or("/", String::as_str),
+        )
+        .output()
+        .map_err(|error| format!("can't run setpriv, which is part of util-linux: {error}"))?;
+    // A closed pipe is not an error.
+    let _ = io::stdout().write_all(&output.stdout);
+    let _ = io::stderr().write_all(&output.stderr);
+    for word in String::from_utf8_lossy(&output.stdout).split([' ', ',']) {
+        if let Some(setting) = unit.setting_that_hides(Path::new(word)) {
+            say(&format!(
+                "warning: {setting} hides '{word}' from the service: move it, for example to /etc/mles or /srv"
+            ));
+        }
+    }
+    Ok(ExitCode::from(if output.status.success() { 0 } else { 2 }))
+}
+
+/// The primary group comes first.
+fn groups_of(user: &str) -> Result<Vec<String>, String> {
+    let output = Command::new("id").args(["-G", user]).output();
+    let output = output.map_err(|error| format!("can't run id: {error}"))?;
+    if !output.status.success() {
+        return Err(format!("the user {user} does not exist: create it"));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout)
+        .trim()
+        .split(' ')
+        .map(str::to_owned)
+        .collect())
+}

@@ -66,15 +66,15 @@ class Reader:
     """The terminals of a person who follows the tutorial."""
 
     def __init__(self, home: Path, program: Path, port: int) -> None:
-        (home / "bin").mkdir()
-        (home / "bin/mles").symlink_to(program)
+        (home / "target/release").mkdir(parents=True)
+        (home / "target/release/mles").symlink_to(program)
         self.directory = home
-        self.directory_file = home / "directory"
+        self.state_file = home / "state"
         self.server: subprocess.Popen[str] | None = None
         self.environment = {
             "HOME": str(home),
-            "PATH": f"{home / 'bin'}:{os.environ['PATH']}",
-            "DIRECTORY_FILE": str(self.directory_file),
+            "PATH": os.environ["PATH"],
+            "STATE_FILE": str(self.state_file),
             # Otherwise the commands could find a packaged server of this machine.
             "MLES_CONFIG": str(home / ".local/share/mles/mles.toml"),
             "MLES_CONTROL": str(home / "control.sock"),
@@ -117,9 +117,10 @@ class Reader:
         )
 
     def run(self, script: str) -> str:
-        """Runs a script to its end. The next script starts in the directory where this one ends."""
-        output = finish(self.shell(f'{script}\npwd > "$DIRECTORY_FILE"'))
-        self.directory = Path(self.directory_file.read_text(encoding="utf-8").strip())
+        """Runs a script to its end. The next script inherits its directory and its PATH."""
+        output = finish(self.shell(f'{script}\n(pwd; echo "$PATH") > "$STATE_FILE"'))
+        directory, self.environment["PATH"] = self.state_file.read_text(encoding="utf-8").splitlines()
+        self.directory = Path(directory)
         return output
 
     def start_server(self, script: str) -> str:

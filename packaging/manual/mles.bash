@@ -541,7 +541,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__grant)
-            opts="-c -p -h --channel --remove --line --config --keys --port --control --help"
+            opts="-c -p -h --channel --from --remove --line --config --keys --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -552,6 +552,10 @@ _mles() {
                     return 0
                     ;;
                 -c)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --from)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1217,7 +1221,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__setup)
-            opts="-u -c -h --name --channel --config --help"
+            opts="-u -c -h --name --change-address --channel --config --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

@@ -168,6 +168,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print he
 complete -c mles -n "__fish_mles_using_subcommand setup" -s u -l name -d 'Your name in the chat' -r
 complete -c mles -n "__fish_mles_using_subcommand setup" -s c -l channel -d 'Channel that your link opens' -r
 complete -c mles -n "__fish_mles_using_subcommand setup" -l config -d 'Configuration file to write. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand setup" -l change-address -d 'Replace the address of an existing server with DOMAIN, and change nothing else. All keys stay valid, but users need links with the new address.'
 complete -c mles -n "__fish_mles_using_subcommand setup" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens each named channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
@@ -188,6 +189,7 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the 
 complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand grant" -s c -l channel -d 'Channel or pattern, as for mles invite. For several, repeat the option or use commas' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l from -d 'Hide the older messages of these channels from the keys. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand grant" -l line -d 'Change only the key on this line of the key file' -r
 complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r

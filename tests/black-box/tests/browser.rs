@@ -117,6 +117,7 @@ black_box::suite! {
     what_an_earlier_page_has_stored,
     what_the_page_of_69dd6eaa_has_stored,
     what_the_page_of_66c5ef0b_has_stored,
+    what_the_page_of_19bd7851_has_stored,
     a_key_for_all_channels,
     another_window,
     a_phone_that_sleeps,

@@ -3,6 +3,7 @@
 use black_box::{Binary, Browser, Server, Tab, TempDir};
 use serde_json::json;
 
+use super::devices::{TITLES, pairing_link};
 use super::private::CHANNEL;
 use super::user::{JOINED, ORDER, ROWS, assert_clean, has, is_shown, next_day, page_of, pick};
 
@@ -11,6 +12,9 @@ const KEYS: &str = include_str!("../../../released/69dd6eaa/page/keys.txt");
 
 const STORAGE_0_2: &str = include_str!("../../../released/66c5ef0b/page/storage.json");
 const KEYS_0_2: &str = include_str!("../../../released/66c5ef0b/page/keys.txt");
+
+const STORAGE_0_3: &str = include_str!("../../../released/19bd7851/page/storage.json");
+const KEYS_0_3: &str = include_str!("../../../released/19bd7851/page/keys.txt");
 
 /// Fills the storage of the tab's origin with a sample.
 pub(super) fn store_sample(tab: &Tab, sample: &str) {
@@ -113,5 +117,28 @@ pub(super) fn what_the_page_of_66c5ef0b_has_stored(binary: &Binary) {
     tab.go(&format!("{}healthz", page_of(&server)));
     let garden = "JSON.parse(localStorage['mles.channel#garden'])";
     tab.expect(&format!("{garden}.bell && {garden}.onlyMentions"), true);
+    assert_clean(&tab, &[]);
+}
+
+pub(super) fn what_the_page_of_19bd7851_has_stored(binary: &Binary) {
+    let folder = TempDir::new();
+    // The further channel shows when the page has applied the description of its key.
+    let keys = folder.file("keys", KEYS_0_3.replace("club", "club,shed"));
+    let server = Server::start(binary, &format!("--keys {keys} --private-channels 5"));
+    let tab = Browser::start().open();
+    next_day(&tab, &server, "mles/#channel=garden", || {
+        store_sample(&tab, STORAGE_0_3)
+    });
+    tab.expect(TITLES, "garden,news,shed");
+    tab.wait_for(&has("Eva", "Hello"));
+    tab.wait_for("document.querySelector('.message:last-child [data-mark=arrived]')");
+    let upload = server.request(
+        "GET /mles/garden/upload?uid=Bob&key=bobbobbobbobbobbobbobbobbo HTTP/1.0\r\nHost: localhost\r\n\
+         Mles-Token: 4c1d8b4cede4b0d3beb75dc17e018536\r\n\r\n",
+    );
+    assert!(upload.text().contains("accepted"), "{}", upload.text());
+    pick(&tab, "news");
+    tab.expect(ORDER, ["read", "New", "unread"]);
+    assert!(pairing_link(&tab).contains("o0ZacwfhbAkHP_wQUdBmBYJf0e8L5rW8smMYEfAXIi8"));
     assert_clean(&tab, &[]);
 }

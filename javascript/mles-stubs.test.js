@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import test from 'node:test';
 
 import { Client, messagesUrl } from './mles.js';
@@ -69,14 +70,22 @@ test('a message that is leaving is neither probed nor given up, until it stalls'
   assert.equal(socket.closed, true);
 });
 
-test("the package 'ws' is told to take the largest message of any server", () => {
-  let limit;
-  class WebSocket {
-    constructor(...given) {
-      limit = given[2]?.maxPayload;
+test("a subclass of 'ws' keeps its options, and takes the largest message unless it has a limit", () => {
+  const limitWith = (ownOptions) => {
+    let socket;
+    class WebSocket extends EventEmitter {
+      constructor(url, protocol, options = ownOptions) {
+        super();
+        socket = Object.assign(this, { options });
+      }
+      terminate() {}
     }
-    terminate() {}
-  }
-  world({ WebSocket }).client.connect();
-  assert.ok(limit > 2 ** 30);
+    world({ WebSocket }).client.connect();
+    assert.equal(socket.options, ownOptions);
+    socket._receiver = { _maxPayload: ownOptions.maxPayload ?? 100 * 2 ** 20 };
+    socket.emit('open');
+    return socket._receiver._maxPayload;
+  };
+  assert.equal(limitWith({ maxPayload: 1000 }), 1000);
+  assert.ok(limitWith({ ca: 'own' }) > 2 ** 30);
 });

@@ -29,6 +29,7 @@ const PROGRESS_MIN = 1024; // bytes between two looks that show a message in tra
 const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
 const HEADER_MAX = 4096; // bytes (H2.1)
 const MESSAGE_MAX = 16 * 1024 * 1024; // bytes that a server takes by default (M4.1)
+const WS_DEFAULT_MAX = 100 * 2 ** 20; // bytes
 const FRAME_MAX = 2 ** 30 + 8192; // bytes of the largest message that a server can be set to take, with its envelope
 const NAMES_MAX = 5000;
 const OWNERS_MAX = 50; // names in one report (Y1.1)
@@ -686,10 +687,18 @@ export function warnOfUnknown(options, known) {
   if (unknown.length > 0) console.warn(`mles: ignoring unknown options: ${unknown.join(', ')}. The options are: ${known.join(', ')}.`);
 }
 
-/** @type {(WebSocket: Function, url: string) => object} By default, the package 'ws' refuses a frame above 100 MiB. */
+/**
+ * The package 'ws' refuses a frame above 100 MiB by default. That limit is raised on the open socket, because a third
+ * argument would displace the options of a subclass. A limit that the program has chosen stays.
+ *
+ * @type {(WebSocket: Function, url: string) => object}
+ */
 export function openSocket(WebSocket, url) {
-  const options = WebSocket.prototype?.terminate === undefined ? [] : [{ maxPayload: FRAME_MAX }];
-  return new WebSocket(url, 'mles-websocket', ...options); // T2.1
+  const socket = new WebSocket(url, 'mles-websocket'); // T2.1
+  socket.once?.('open', () => {
+    if (socket._receiver?._maxPayload === WS_DEFAULT_MAX) socket._receiver._maxPayload = FRAME_MAX;
+  });
+  return socket;
 }
 
 /** Notices a large message while it arrives. Only the package 'ws' shows that, through the response to the upgrade. */

@@ -22,6 +22,11 @@ mod template;
 /// Where programs put their text, unless it is in `message`. Slack uses `text`, and Discord `content`.
 const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
 
+/// The other fields of a message for Slack or Discord.
+const CHAT_FIELDS: &str = "allowed_mentions applied_tags as_user attachments avatar_url blocks channel components \
+    embeds flags icon_emoji icon_url link_names mrkdwn parse poll reply_broadcast response_type thread_name thread_ts \
+    tts unfurl_links unfurl_media username wait";
+
 pub(super) struct Webhook;
 
 impl Form for Webhook {
@@ -71,6 +76,12 @@ impl Form for Webhook {
         if draft.file_name.is_some() {
             return Ok(());
         }
+        let is_text_guessed =
+            template(Field::Message).is_none() && filler.default_text("message", &[]).is_empty();
+        if is_text_guessed && !draft.given.fields.has_title() && !json.is_some_and(is_chat_message)
+        {
+            draft.given.message.clear();
+        }
         let warning = if !draft.given.message.is_empty() {
             json.is_none().then_some(Warning::BodyWasIgnored)
         } else if json.is_some() && draft.given.fields.has_title() {
@@ -89,6 +100,22 @@ impl Form for Webhook {
         draft.body = text.trim_start_matches('\u{feff}').into();
         Ok(())
     }
+}
+
+/// Whether a document is only a text with options for its display. Any other event is published whole.
+fn is_chat_message(json: Json<'_>) -> bool {
+    let (mut texts, mut has_data) = (0, false);
+    json.for_each_child(|name, value| {
+        if has_data || matches!(value.source(), "null" | r#""""#) {
+            return;
+        }
+        if TEXT_FIELDS.contains(&name) {
+            texts += 1;
+        } else {
+            has_data = !CHAT_FIELDS.split(' ').any(|field| field == name);
+        }
+    });
+    texts == 1 && !has_data
 }
 
 #[cfg(test)]

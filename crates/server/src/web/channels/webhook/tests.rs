@@ -119,6 +119,30 @@ fn the_text_of_a_body_is_never_dropped_silently() {
 }
 
 #[test]
+fn only_a_chat_message_is_reduced_to_its_text() {
+    let published =
+        |query, body: &str| text_of(&webhook(query, JSON, body.as_bytes()).unwrap()).to_owned();
+    for message in [
+        r##"{"text":"hi","channel":"#ops","username":"nas","icon_emoji":":ghost:"}"##,
+        r#"{"content":"hi","avatar_url":"https://h/a","tts":false,"nonce":null}"#,
+    ] {
+        assert_eq!(published("", message), "hi");
+    }
+    for event in [
+        r#"{"order":4711,"text":"hi"}"#,
+        r#"{"text":"hi","body":"more"}"#,
+        r#"{"text":"hi","content":[1]}"#,
+    ] {
+        assert_eq!(published("", event), event);
+        assert_eq!(published("message=/text", event), "hi");
+    }
+    assert_eq!(
+        published("title=T", r#"{"token":"secret","text":"hi"}"#),
+        "**T**\nhi"
+    );
+}
+
+#[test]
 fn a_list_pairs_its_values_and_shows_a_cut() {
     let hosts = Vec::from_iter((1..=25).map(|n| json!({"host": n, "up": n == 2})));
     let content = webhook(

@@ -42,6 +42,7 @@ mod member_upload;
 mod message;
 mod ntfy;
 mod page;
+mod partial_body;
 mod patience;
 mod plain;
 mod publishing;
@@ -154,6 +155,9 @@ impl Channels {
         // Q1.4: the page gets to see the refusal of the request itself.
         if head.method() == "OPTIONS" {
             return Ok(Reply::Response(preflight()));
+        }
+        if matches!(head.method(), "POST" | "PUT") {
+            partial_body::refuse(head)?;
         }
         if path == wire::PATH && head.method() == "POST" {
             return self.archive(request).map(Reply::Response);

@@ -9,6 +9,7 @@ use super::{ask, response};
 
 shared! {
     all_routes_read_a_request_alike,
+    no_route_publishes_a_partial_or_compressed_body,
     released_requests_keep_their_results,
     ntfy_delivers_what_its_clients_send,
     a_text_that_equals_an_announcement_is_not_confirmed,
@@ -87,6 +88,35 @@ fn all_routes_read_a_request_alike(binary: &Binary) {
         assert!(
             image.ends_with("m…\0note".as_bytes()) && warning.contains("was cut"),
             "{route}"
+        );
+    }
+}
+
+/// Q3.1
+fn no_route_publishes_a_partial_or_compressed_body(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let routes = ROUTES.iter().chain(&["/", "/mles/c/upload?uid=kim"]);
+    for (count, route) in routes.enumerate() {
+        for (line, status) in [
+            ("Content-Range: bytes 7-19/20", 400),
+            ("Content-Range: bytes 0-12/20", 400),
+            ("Content-Range: bytes 0-12/*", 400),
+            ("Content-Range: bytes 0-19/20", 400),
+            ("Content-Encoding: GZIP", 415),
+            ("Content-Range: bytes 0-12/13", 200),
+        ] {
+            let lines = format!("Mles-Token: t\r\n{line}\r\n");
+            let answer = ask(
+                &mut server.tls(),
+                &format!("POST {route}"),
+                &lines,
+                br#"{"topic":"c"}"#,
+            );
+            assert_eq!(answer.status, status, "{route} {line}");
+        }
+        assert_eq!(
+            super::messages(&server, "/mles/c/messages").len(),
+            count + 1
         );
     }
 }

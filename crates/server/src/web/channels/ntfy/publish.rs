@@ -13,7 +13,7 @@ use crate::web::channels::content::{ContentType, Draft, Warning};
 use crate::web::channels::fields::{Field, Given, decode_text};
 use crate::web::channels::publishing::Form;
 use crate::web::channels::raw_json::{JSON_MAX, Json, TOO_LARGE};
-use crate::web::channels::{Channels, target};
+use crate::web::channels::{Channels, partial_body, target};
 use crate::web::message::{Request, Response};
 
 /// The form of ntfy.
@@ -167,6 +167,13 @@ impl Channels {
         topic: Option<&str>,
         accepted: &Accepted,
     ) -> Result<Response, Error> {
+        partial_body::refuse(request.head)?;
+        if COMPRESSIONS
+            .iter()
+            .any(|coding| request.head.lists("content-encoding", coding))
+        {
+            return Err(COMPRESSED);
+        }
         let caller = caller(request, topic.map_or(Ok("".into()), parse_topic)?)?;
         let mut publication =
             self.publish(request, caller, accepted, Ntfy::new(topic.is_none()))?;
@@ -213,9 +220,24 @@ impl Channels {
 const ATTACH: &[&str] = &["attach", "a"];
 const PRIORITY: &[&str] = &["priority", "prio", "p"];
 
+/// Other values of `Content-Encoding` only cause a warning, because some clients put their charset there.
+const COMPRESSIONS: [&str; 7] = [
+    "br",
+    "compress",
+    "deflate",
+    "gzip",
+    "x-compress",
+    "x-gzip",
+    "zstd",
+];
+
 /// The longest name of a sender.
 const UID_BYTES_MAX: usize = 192;
 
+const COMPRESSED: Error = error::fixed(
+    41501,
+    "Send the body uncompressed, without a Content-Encoding.",
+);
 const NO_TOPIC: Error = error::fixed(
     40009,
     "Name the topic in the JSON field topic, or post to /TOPIC.",

@@ -3,7 +3,7 @@
 use super::Node;
 use super::effects::Sender;
 use crate::access::{Denial, Refusal, Rights};
-use crate::api::{EntryId, Frame, Key, Name, Now, Sent};
+use crate::api::{EntryId, Frame, Key, Name, Now};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
@@ -98,17 +98,18 @@ impl Node {
         if last == Some(sent.number.get()) || window.any(|record| record.sent == Some(*sent)) {
             return UploadState::Accepted;
         }
-        last.map_or(UploadState::Open, |_| UploadState::Cancelled)
+        if last.is_some() || self.sessions.is_cancelled(&self.cx, &caller.channel, *sent) {
+            return UploadState::Cancelled;
+        }
+        UploadState::Open
     }
 
-    /// A cancelled upload is remembered as a sender that has skipped the message's number.
     pub(super) fn cancel_upload(&mut self, caller: &Caller) {
         if let Some(Upload { sent, .. }) = caller.upload.as_deref()
             && self.upload_state(self.cx.now, caller) == Ok(UploadState::Open)
         {
-            let number = sent.number.saturating_add(1); // Q6.2
             self.sessions
-                .remember_sent(&self.cx, &caller.channel, Sent { number, ..*sent });
+                .remember_cancelled(&self.cx, &caller.channel, *sent); // Q6.2
         }
     }
 

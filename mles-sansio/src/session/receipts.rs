@@ -182,6 +182,16 @@ impl Sessions {
         self.ended_senders.last_number(&cx.seed, channel, sender)
     }
 
+    pub(crate) fn is_cancelled(&self, cx: &Context, channel: &str, upload: Sent) -> bool {
+        let key = cx.seed.block(channel, upload.sender);
+        self.ended_senders.cancelled.get(key).is_some()
+    }
+
+    pub(crate) fn remember_cancelled(&mut self, cx: &Context, channel: &str, upload: Sent) {
+        let key = cx.seed.block(channel, upload.sender);
+        self.ended_senders.cancelled.raise(key, upload.number.get());
+    }
+
     /// Keeps the number of a message that the history no longer has, for K (V3.4).
     pub(crate) fn remember_sent(&mut self, cx: &Context, channel: &str, sent: Sent) {
         self.ended_senders
@@ -192,9 +202,9 @@ impl Sessions {
 /// The last numbers of sessions that have ended lately, by a keyed hash of channel and sender (E3.5).
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct EndedSenders {
-    recent: BTreeMap<u64, u64>,
-    /// Replaced by `recent` when that is full.
-    older: BTreeMap<u64, u64>,
+    accepted: RecentNumbers,
+    /// No send rate limits cancelled uploads, so they must not displace accepted messages (Q6.2).
+    cancelled: RecentNumbers,
 }
 
 impl EndedSenders {
@@ -205,21 +215,34 @@ impl EndedSenders {
     }
 
     fn raise(&mut self, cx: &Context, channel: &str, sender: u64, number: u64) {
-        if self.recent.len() == ENDED_SENDERS {
-            self.older = core::mem::take(&mut self.recent);
-        }
-        let last = self
-            .recent
-            .entry(cx.seed.block(channel, sender))
-            .or_default();
-        *last = number.max(*last);
+        self.accepted.raise(cx.seed.block(channel, sender), number);
     }
 
     fn last_number(&self, seed: &Seed, channel: &str, sender: u64) -> Option<u64> {
-        let key = seed.block(channel, sender);
+        self.accepted.get(seed.block(channel, sender))
+    }
+}
+
+#[derive(Clone, Debug, Default, Hash)]
+struct RecentNumbers {
+    recent: BTreeMap<u64, u64>,
+    /// Replaced by `recent` when that is full.
+    older: BTreeMap<u64, u64>,
+}
+
+impl RecentNumbers {
+    fn raise(&mut self, key: u64, number: u64) {
+        if self.recent.len() == ENDED_SENDERS {
+            self.older = core::mem::take(&mut self.recent);
+        }
+        let last = self.recent.entry(key).or_default();
+        *last = number.max(*last);
+    }
+
+    fn get(&self, key: u64) -> Option<u64> {
         self.recent.get(&key).max(self.older.get(&key)).copied()
     }
 }
 
-/// How many ended senders a node remembers at least. It keeps up to twice as many, in 0.5 MB.
+/// How many senders of each kind a node remembers at least. It keeps up to twice as many, in 0.5 MB.
 const ENDED_SENDERS: usize = 8192;

@@ -213,3 +213,16 @@ fn a_cancel_needs_the_permission_to_write_and_must_come_first() {
     );
     assert_eq!(server.window(), "late");
 }
+
+/// Q6.2, E3.5
+#[test]
+fn cancelled_uploads_displace_no_accepted_message() {
+    let mut server = Server::new(1);
+    upload(&mut server, "first");
+    upload(&mut server, "second");
+    for token in 0..17_000 {
+        cancel(&mut server, "all", &token.to_string());
+    }
+    upload(&mut server, "first");
+    assert_eq!(server.window(), "second");
+}

@@ -28,9 +28,11 @@ mod devices;
 mod lifetime;
 mod mentions;
 mod seen;
+mod takeover;
 
 use alarms::Alarms;
 use mentions::Mentions;
+use takeover::Requests;
 
 /// An older message causes no notification. In microseconds.
 const NEWS_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
@@ -44,6 +46,8 @@ pub(crate) struct Subscribers {
     services: Option<Services>,
     /// Marks the tags of this server (N4.2).
     server_id: u64,
+    /// Present while another server has the subscriptions.
+    takeover: Option<Requests>,
     rules: Option<Arc<Rules>>,
     devices: BTreeMap<DeviceId, Device>,
     /// Devices by [`tag_of`].
@@ -97,8 +101,14 @@ impl Subscribers {
                 self.services = Some(services);
                 self.server_id = server_id & SERVER_ID_MAX;
                 stored.into_iter().for_each(|it| self.restore(cx, it));
+                self.take_over(cx);
                 self.sweep(cx);
             }
+            Input::AwaitTakeover {
+                services,
+                server_id,
+            } => self.await_takeover(services, server_id),
+            Input::CancelTakeover => self.cancel_takeover(),
             Input::Delivered(subscription) => self.delivered(cx, &subscription),
             Input::Gone(endpoint) => self.forget(cx, &endpoint),
         }
@@ -123,7 +133,9 @@ impl Subscribers {
         request: Request,
         (key, person): (Option<Key>, Option<[u8; 32]>),
     ) -> Option<Tag> {
-        self.end_left(cx, &request);
+        for &tag in &request.left {
+            self.turn_off(cx, tag, &request.endpoint); // N3.1
+        }
         let (services, channel) = (self.services.as_ref()?, cx.channels.get(group)?);
         let id = (request.endpoint.clone(), group);
         let tag = Tag {
@@ -131,7 +143,7 @@ impl Subscribers {
             server: self.server_id,
         };
         let Some((p256dh, auth)) = request.keys else {
-            self.end_tagged(cx, tag.device, Cause::TurnedOff); // N3.1
+            self.turn_off(cx, tag.device, &request.endpoint); // N3.1
             return Some(tag);
         };
         // N1.3
@@ -162,6 +174,10 @@ impl Subscribers {
         self.dormant.remove(&tag.device);
         self.sessions.insert(conn, id.clone());
         *self.present.entry(id.clone()).or_default() += 1;
+        if let Some(requests) = &mut self.takeover {
+            requests.note(tag.device, &id.0, stored.joined, Some(stored));
+            return Some(tag);
+        }
         self.emit(Output::Subscribed(stored.clone()));
         self.insert(cx, &id, stored, key);
         self.heard(conn);
@@ -255,14 +271,15 @@ impl Subscribers {
         active.or(self.dormant.get(&tag))
     }
 
-    /// Ends the subscriptions of a device on the channels that it has left.
-    fn end_left(&mut self, cx: &mut Context, request: &Request) {
+    /// Ends a subscription at the request of its device.
+    fn turn_off(&mut self, cx: &mut Context, tag: u64, endpoint: &Name) {
+        if let Some(requests) = &mut self.takeover {
+            return requests.note(tag, endpoint, cx.now.unix, None);
+        }
         // Peers see tags, so a tag alone must not end a subscription.
-        let is_own = |stored: &Stored| stored.subscription.endpoint == request.endpoint;
-        for &tag in &request.left {
-            if self.tagged(tag).is_some_and(is_own) {
-                self.end_tagged(cx, tag, Cause::TurnedOff); // N3.1
-            }
+        let is_own = |stored: &Stored| stored.subscription.endpoint == *endpoint;
+        if self.tagged(tag).is_some_and(is_own) {
+            self.end_tagged(cx, tag, Cause::TurnedOff); // N3.1
         }
     }
 
@@ -384,7 +401,7 @@ impl Subscribers {
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         let next = self.next_due().map(|at| at.micros_since(now));
         (&self.audiences, &self.sessions, &self.dormant, next).hash(state);
-        self.alarms.hash(state);
+        (&self.alarms, &self.takeover).hash(state);
         for device in self.devices.values() {
             let pause = device.not_before.micros_since(now);
             (&device.stored, device.seen, device.notified, pause).hash(state);

@@ -6,6 +6,7 @@ mod limits;
 mod random_runs;
 mod seen;
 mod servers;
+mod takeover;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,21 +50,40 @@ impl Host {
     }
 
     fn with_file(world: World, file: Vec<Stored>) -> Self {
-        let mut host = Self {
+        let mut host = Self::without_push(world);
+        host.enable(file);
+        host
+    }
+
+    /// A server whose predecessor still has the subscriptions.
+    fn waiting(world: World) -> Self {
+        let mut host = Self::without_push(world);
+        host.input(Input::AwaitTakeover {
+            services: Services::new(vec!["push.example".into()]),
+            server_id: SERVER_ID,
+        });
+        host
+    }
+
+    fn without_push(world: World) -> Self {
+        Self {
             world,
             stored: Vec::new(),
-            file: file.clone(),
+            file: Vec::new(),
             log: Vec::new(),
             notified: Vec::new(),
             last: Vec::new(),
             conns: 100,
-        };
-        host.input(Input::Enable {
+        }
+    }
+
+    fn enable(&mut self, file: Vec<Stored>) {
+        self.file.clone_from(&file);
+        self.input(Input::Enable {
             services: Services::new(vec!["push.example".into()]),
             server_id: SERVER_ID,
             stored: file,
         });
-        host
     }
 
     fn input(&mut self, input: impl Into<mles_sansio::Input>) {

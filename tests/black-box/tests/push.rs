@@ -395,6 +395,7 @@ fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
     let old = launch().start();
     let new = launch().home(old.home()).start();
     subscribe(&old, "garden", service.member("phone"));
+    subscribe(&new, "shed", service.member("tablet"));
     assert_eq!(status_of_key(&new), 503);
     old.stop().assert_code(0);
     new.log().wait_for("took over the push notifications");
@@ -403,7 +404,9 @@ fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
         .wait()
         .assert_code(0);
     say(&new, "garden", "hello");
-    assert_eq!(service.next().device, "phone");
+    service.accept("phone");
+    say(&new, "shed", "hello");
+    service.accept("tablet");
 }
 
 fn a_file_that_cannot_be_written(binary: &Binary) {

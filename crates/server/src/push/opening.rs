@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_connection::http::Health;
@@ -80,18 +80,32 @@ impl Opener {
             return Err(why);
         }
         tracing::warn!("no push notifications: {why}");
+        let services = Services::new(self.config.push_services.clone());
         if patience == Duration::MAX {
             // Pages must not conclude that notifications have ended (N1.5).
-            self.health
-                .set_push_services(&Services::new(self.config.push_services.clone()).patterns());
+            self.health.set_push_services(&services.patterns());
+        }
+        // The takeover reports a file that cannot be read.
+        if let Ok(Store { server_id, .. }) = Store::open(
+            self.directory.join(SUBSCRIPTIONS_FILE),
+            false,
+            Arc::default(),
+        ) {
+            self.inbox.send(Input::AwaitTakeover {
+                services,
+                server_id,
+            });
         }
         let files = Arc::downgrade(files);
+        let started = Instant::now();
         let attempt = move || {
             match files.upgrade().map(|files| self.try_open(&files)) {
-                Some(Ok(false)) | None => return false,
+                Some(Ok(false)) if started.elapsed() < patience => return false,
+                Some(Ok(false)) | None => {}
                 Some(Ok(true)) => tracing::info!("took over the push notifications"),
                 Some(Err(why)) => tracing::warn!("no push notifications: {why}"),
             }
+            self.inbox.send(Input::CancelTakeover);
             true
         };
         periodic::retry("push-start", patience, attempt).map(Some)

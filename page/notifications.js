@@ -24,7 +24,7 @@ const alarms = new WeakMap(); // Channel -> Alarms
 const suspended = new WeakSet(); // channels that the hidden page has left to the server's notifications
 const unchecked = new WeakSet(); // channels that are connecting, perhaps to a server that has restarted
 const rejoining = new WeakSet(); // channels that connect because of a check, and so need no further check
-const untold = new Map(); // the name of a channel that was left without a connection -> a function that tells the servers
+const untold = new Map(push.untold.map((member) => [member.channel, member])); // the leaves to report after the next join
 
 export const rings = (channel) => channel.bell === true && globalThis.Notification?.permission === 'granted';
 
@@ -163,13 +163,14 @@ function suspendBeforeFreeze() {
 }
 
 /** Ends the subscription on a channel that the user has left. Every later join repeats that in the field `left`. */
-async function unsubscribe({ name: channel, client: { url, name, uid = name, key, status, device, person } }) {
+async function unsubscribe({ name: channel, client: { url, name, uid = name, key, status, device, person } }, mayStore) {
   const [{ endpoint }, member] = [push.subscription, { name: uid, channel, key, device, person }];
+  if (mayStore) push.noteUntold(channel, member); // the user may close the page first
   await push.noteLeft(channel, true);
   tellServer();
   if (channels.size === 0) push.end(); // no later join could correct the server
   if (status === 'joined') return joinWithoutPush(url, member, endpoint);
-  untold.set(channel, () => joinWithoutPush(url, member, endpoint));
+  untold.set(channel, member);
   tellThroughAnotherChannel();
 }
 
@@ -183,6 +184,7 @@ function joinWithoutPush(url, member, endpoint) {
   client.push = { endpoint, for: 'none' };
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;
+    if (['joined', 'refused'].includes(event.status)) push.noteUntold(member.channel);
     client.close();
     if (event.status !== 'joined') tellThroughAnotherChannel();
   });
@@ -224,8 +226,9 @@ on('status', (channel) => {
   }
   if (channel.state.status !== 'joined') return;
   push.notePlain(channel.name, channel.private === null);
+  push.noteUntold(channel.name);
   for (const { name } of channels.values()) untold.delete(name); // the user has returned
-  untold.forEach((tell) => tell());
+  if (push.subscription !== null) untold.forEach((member) => joinWithoutPush(channel.client.url, member, push.subscription.endpoint));
   untold.clear();
   if (unchecked.delete(channel) && channel.bell) check();
   if (channel.client.live) suspendIfHidden(channel); // a hidden tab gets the channels that another one lets go of
@@ -251,10 +254,12 @@ on('amended', (channel) => {
   shown.summary = message.summary;
   notify(channel, bodyOf(channel, message), true, message);
 });
-on('leave', (channel) => {
+on('leave', (channel, { forgetsKey = false } = {}) => {
   push.notePlain(channel.name, false);
+  const isLast = [...channels.values()].every((other) => other === channel);
+  if (forgetsKey || isLast) push.untold.forEach((member) => push.noteUntold(member.channel)); // no key may stay behind
   const isUntold = channel.bell === false && channel.state.status !== 'joined'; // the server may not know that the bell is off
-  if (push.subscription !== null && (channel.bell || isUntold)) unsubscribe(channel);
+  if (push.subscription !== null && (channel.bell || isUntold)) unsubscribe(channel, channel.keepsCopy && !forgetsKey);
   else if (channel.bell === false) push.noteLeft(channel.name, true); // a backup may be from when the bell was on
 });
 addEventListener('storage', () => {

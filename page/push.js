@@ -112,6 +112,17 @@ export class Push {
     store('localStorage', `${this.#item}#left`, hashes.slice(-LEFT_MAX).join(' ') || null);
   }
 
+  /** @type {{ channel: string }[]} The client options of each channel that was left before its servers could be told. */
+  get untold() {
+    return load('localStorage', `${this.#item}#untold`) ?? [];
+  }
+
+  /** @type {(channel: string, member?: object) => void} Adds a channel to `untold`, or removes it. */
+  noteUntold(channel, member) {
+    const members = this.untold.filter((other) => other.channel !== channel).concat(member ?? []);
+    store('localStorage', `${this.#item}#untold`, members.length > 0 ? members.slice(-LEFT_MAX) : null);
+  }
+
   /** Tells the worker whether this device has a channel without a secret. A worker can't read localStorage. */
   notePlain(channel, isPlain) {
     const key = `${this.#folder}?${new URLSearchParams({ channel })}`;
@@ -127,6 +138,7 @@ export class Push {
   #keep(subscription) {
     this.subscription = subscription;
     store('localStorage', this.#item, subscription);
+    if (subscription === null) store('localStorage', `${this.#item}#untold`, null);
   }
 
   /** The server's push services and its public key, which is null if it does not push. */

@@ -204,15 +204,18 @@ pub(super) fn leaving_offline_ends_only_that_subscription(binary: &Binary) {
     switch_bell(&phone, "all", "all");
     add(&phone, "shed");
     switch_bell(&phone, "all", "all,all");
-    phone.run(
-        "window.online = fetch; window.fetch = () => Promise.reject(new TypeError()); look(true)",
-    );
+    phone.run("window.fetch = () => Promise.reject(new TypeError()); look(true)");
     server.wait_for_number("sessions", 0, "while the phone has no connection");
     leave(&phone);
     phone.wait_for("localStorage['mles.push/chat/mles/#left']");
     phone.expect("'mles.push/chat/mles/' in localStorage", true);
-    phone.run("window.fetch = online; look(false)");
+    // N4.2: only a join of the channel itself reaches the server's peers.
+    let mut watcher = server.join_with(r#"{"uid":"bob","channel":"shed","last":0,"live":"live"}"#);
+    watcher.recv_until("live");
+    phone.reload();
+    watcher.recv_until(r#"{"uid":"alice","channel":"shed"}"#);
     phone.wait_for(JOINED);
+    phone.wait_for("!JSON.stringify(localStorage).includes('shed')");
     for channel in ["shed", "example"] {
         server
             .join("NAS", channel)

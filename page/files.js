@@ -6,6 +6,7 @@ import { imageType, readFile, readImage, writeFile, writeImage } from './chat.js
 import { button, element, emit, icon, label, make } from './dom.js';
 import { HEAD_BYTES, isAnimated, kindOf } from './file-kind.js';
 import { drawUpright, isCanvasReadable, orientationOf } from './image-drawing.js';
+import { tooLargeText } from './server.js';
 import { t } from './strings.js';
 import { bytesText } from './text.js';
 import { removeLocation } from './video-location.js';
@@ -151,10 +152,10 @@ function opaque(canvas) {
  * HEIC and AVIF, if this one can. Throws an Error with a sentence for the user.
  */
 async function prepare(file, most) {
-  const tooLarge = (bytes) => new Error(t('fileTooLarge', bytesText(bytes)));
+  const tooLarge = (bytes) => new Error(tooLargeText(bytes));
   const damaged = new Error(t('imageDamaged'));
   const unknown = new Error(t('imageUnknown'));
-  if (file.size > FILE_MAX) throw tooLarge(FILE_MAX);
+  if (file.size > FILE_MAX) throw new Error(t('fileTooLarge', bytesText(FILE_MAX)));
   const data = new Uint8Array(await file.arrayBuffer());
   const type = imageType(data);
   const size = sizeOf(data);
@@ -196,7 +197,7 @@ async function read(file, most) {
   if (kind === 'photo') return prepare(file, most);
   const converted = kind === 'bitmap' ? await prepare(file, most).catch(() => null) : null; // otherwise it is sent as a file
   if (converted !== null) return converted;
-  if (file.size > most) throw new Error(t('fileTooLarge', bytesText(most)));
+  if (file.size > most) throw new Error(tooLargeText(most));
   const bytes = new Uint8Array(await file.arrayBuffer());
   const { isChanged, mayKeepLocation } = kind === 'boxes' ? removeLocation(bytes) : { mayKeepLocation: kind === 'tagged' };
   if (mayKeepLocation) return { file: bytes, fileName: file.name, warning: t('mayKeepLocation') };

@@ -198,3 +198,16 @@ function join(parts) {
   }
   return spans;
 }
+
+/**
+ * Returns the text that a message shows, without the markers of its formatting.
+ *
+ * @param {string} message
+ */
+export function withoutFormatting(message) {
+  /** @type {(span: Span) => string} */
+  const textOf = (span) => ('children' in span ? span.children.map(textOf).join('') : span.text);
+  /** @type {(span: Span) => string} */
+  const setApart = (span) => (span.type === 'codeBlock' ? ` ${span.text} ` : textOf(span));
+  return parseFormatting(message).map(setApart).join('').trim();
+}

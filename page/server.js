@@ -3,6 +3,7 @@
 // What the server tells: the response to `healthz`, and why it refuses a key. Needs no document.
 
 import { t } from './strings.js';
+import { bytesText } from './text.js';
 
 const WAIT_MS = 5000;
 const SEND_MAX = 64 * 2 ** 20; // bytes; the Rust clients of releases 0.1.0 and 0.2.0 skip a larger message
@@ -69,6 +70,16 @@ export function maxBytesOf(client) {
     client.maxBytes = Math.min(server.maxMessage, SEND_MAX);
   }
   return client.maxBytes;
+}
+
+/**
+ * Says that a file exceeds the result of maxBytesOf(), and names the server's setting if raising it would help.
+ *
+ * @param {number} most
+ */
+export function tooLargeText(most) {
+  const text = t('fileTooLarge', bytesText(most));
+  return server.maxMessage >= SEND_MAX ? text : `${text} ${t('fileLimit')}`;
 }
 
 /** Why no WebSocket opens, if the server or something in between answers. Null if nothing does. */

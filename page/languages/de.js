@@ -268,6 +268,8 @@ export default {
   preparingMany: '{0} von {1} wird vorbereitet…',
   textTooLong: 'Dieser Text ist zu lang: Es können höchstens {0} gesendet werden.',
   tooManyFiles: 'Es können {0} Dateien auf einmal gesendet werden. Sende zuerst diese.',
+  fileLimit:
+    'Sende eine kleinere Datei, oder bitte den Betreiber des Servers, max-message zu erhöhen.',
   fileTooLarge: 'Diese Datei ist zu groß: Es können höchstens {0} gesendet werden.',
   imageDamaged: 'Dieses Bild ist beschädigt: Der Browser kann es nicht lesen.',
   fileUnreadable:

@@ -261,6 +261,7 @@ export default {
   preparingMany: 'Preparing {0} of {1}…',
   textTooLong: 'This text is too long: {0} is the most that can be sent.',
   tooManyFiles: 'You can send {0} files at a time. Send these first.',
+  fileLimit: 'Send a smaller file, or ask the server’s operator to raise max-message.',
   fileTooLarge: 'This file is too large: {0} is the most that can be sent.',
   imageDamaged: 'This image is damaged: the browser cannot read it.',
   fileUnreadable: 'The browser cannot read this file. Pack a folder into a ZIP file first.',

@@ -264,6 +264,8 @@ export default {
   preparingMany: 'Preparando {0} de {1}…',
   textTooLong: 'Este texto es demasiado largo: el máximo es {0}.',
   tooManyFiles: 'Puedes enviar {0} archivos a la vez. Envía primero estos.',
+  fileLimit:
+    'Envía un archivo más pequeño, o pide al administrador del servidor que aumente max-message.',
   fileTooLarge: 'Este archivo es demasiado grande: el máximo es {0}.',
   imageDamaged: 'Esta imagen está dañada: el navegador no puede leerla.',
   fileUnreadable:

@@ -272,6 +272,8 @@ export default {
   preparingMany: 'Préparation de {0} sur {1}…',
   textTooLong: 'Ce texte est trop long\u00a0: le maximum est de {0}.',
   tooManyFiles: 'Vous pouvez envoyer {0} fichiers à la fois. Envoyez d’abord ceux-ci.',
+  fileLimit:
+    'Envoyez un fichier plus petit, ou demandez à l’administrateur du serveur d’augmenter max-message.',
   fileTooLarge: 'Ce fichier est trop volumineux\u00a0: le maximum est de {0}.',
   imageDamaged: 'Cette image est endommagée\u00a0: le navigateur ne peut pas la lire.',
   fileUnreadable:

@@ -2,6 +2,7 @@
 //
 // The channels of this window, and what the list shows for each of them.
 
+import { withoutFormatting } from '../formatting.js';
 import { t } from '../strings.js';
 import { isReaction } from './entry.js';
 
@@ -89,5 +90,5 @@ export function previewOf(channel, isShown) {
     return { kind: '', sender: null, text: state.status === 'waiting' ? t('disconnected') : '' };
   }
   const sender = latest.isOwn ? t('you') : latest.author;
-  return { kind: '', sender, text: latest.summary.slice(0, PREVIEW_MAX) };
+  return { kind: '', sender, text: withoutFormatting(latest.summary.slice(0, PREVIEW_MAX)) };
 }

@@ -2,6 +2,7 @@
 //
 // Searches all channels: in memory, in the device's copy, and on the server.
 
+import { withoutFormatting } from '../formatting.js';
 import { isAmendment, isReaction, scrub } from './entry.js';
 import { finderOf } from './matching.js';
 
@@ -144,8 +145,11 @@ export class Search {
       const isFound = entry.kind === 'text' && this.#states.get(channel)?.found.has(entry.id);
       return isFound ? { channel, message, excerpt: [message.summary, '', ''] } : null;
     }
-    const excerpt = this.#find?.(message.searchText, message.name ?? '') ?? null;
-    return excerpt === null ? null : { channel, message, excerpt };
+    const find = (/** @type {string} */ text) => this.#find?.(text, message.name ?? '');
+    // The server searches the text with its markers, and a query can contain one.
+    const raw = find(message.searchText);
+    if (!raw) return null;
+    return { channel, message, excerpt: find(withoutFormatting(message.searchText)) ?? raw };
   }
 
   /**

@@ -30,6 +30,15 @@ test('results show the latest version, and never a retracted or deleted text', a
   assert.equal(made.hasMore, false);
 });
 
+test('a result has no markers of formatting, unless the query contains them', async () => {
+  const server = new FakeServer();
+  server.publish('the *door _code_* is `2*3`');
+  const page = await Page.open(server);
+  const { results } = await search('door', page);
+  assert.deepEqual(results[0].excerpt, ['the ', 'door', ' code is 2*3']);
+  assert.deepEqual(textsOf(await search('_code_', page)), ['the *door _code_* is `2*3`']);
+});
+
 test('older results follow on request', async () => {
   const server = new FakeServer();
   for (let count = 0; count < 120; count += 1) server.publish(`word ${count}`);

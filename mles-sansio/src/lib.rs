@@ -172,16 +172,18 @@
 //!
 //! # Optional features
 //!
-//! Each feature adds inputs, and arms to your `match`.
+//! Each feature adds inputs, and arms to your `match`. No client or peer can cause an output of a
+//! feature that you have not enabled.
 //!
 //! | feature | how to enable it | outputs to handle |
 //! |---|---|---|
 //! | one shared key | [`Config::key`] | none |
 //! | [keys with permissions](access) | [`Input::SetRules`] | [`Output::Decision`] |
-//! | stored history | [`Config::store_history`] | [`Output::Store`], [`Output::CorrectDates`] |
+//! | stored history | [`Config::store_history`], [`Input::Restore`] | [`Output::Store`], [`Output::CorrectDates`] |
+//! | [deletion and the archive](history) | [`history::Input::Enable`] | [`Output::History`], [`Output::CorrectDates`] |
 //! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
 //! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
-//! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`] |
+//! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`], [`Output::Decision`] |
 //! | [silence alarms](silence) | [`silence::Input::Enable`] | [`Output::Silence`] |
 //! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
 //! | bridges to servers without peering | [`Config::bridges`] | [`Output::DialBridge`] |
@@ -275,6 +277,7 @@ pub mod internal {
     pub use crate::history::view::{
         Coverage, Found, Page, PageRequest, Queries, Resumption, View, Visitor,
     };
+    pub use crate::node::released::refusal_without_rules;
     pub use crate::wire::query::{compose_query, described_name};
     pub use crate::wire::repair_frame::fuzz as fuzz_repair_frame;
 }

@@ -28,7 +28,7 @@ pub(crate) mod history;
 mod invariants;
 mod publish;
 mod push;
-mod released;
+pub(crate) mod released;
 mod repair;
 mod restore;
 mod silence;
@@ -116,7 +116,10 @@ impl Node {
         }
         match input {
             Input::Event(event) => self.handle_event(event),
-            Input::Restore { channel, record } => self.restore_record(&channel, record),
+            Input::Restore { channel, record } => {
+                self.cx.out.has_restored = true;
+                self.restore_record(&channel, record);
+            }
             Input::SetRules(rules) => {
                 self.subscribers.set_rules(&mut self.cx, rules.clone());
                 let effects = self.sessions.set_rules(&mut self.cx, rules);
@@ -159,6 +162,7 @@ impl Node {
             Event::BridgeFailed { dial, why } => self.bridges.handle_dial_failure(cx, dial, why),
             Event::Timeout => self.handle_timeout(),
             Event::Restored { channel, entry } => {
+                cx.out.has_restored = true;
                 self.restore_entry(&channel, entry.into(), Noticed::Earlier);
             }
             Event::Shutdown => self.shutdown(),

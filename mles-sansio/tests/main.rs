@@ -30,6 +30,7 @@ mod links;
 mod model;
 mod net;
 mod network;
+mod optional_features;
 mod properties;
 mod publish;
 mod push;

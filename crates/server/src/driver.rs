@@ -3,7 +3,8 @@
 use mles_connection::admission::refusals;
 use mles_connection::connections::Command;
 use mles_connection::instruction::Instruction;
-use mles_sansio::access::Denial;
+use mles_sansio::access::{Decision, Denial};
+use mles_sansio::internal::refusal_without_rules;
 use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
 use mles_sansio::{control, history};
 
@@ -97,6 +98,7 @@ impl<'a> Driver<'a> {
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let (mut answer, mut for_push) = (None, Vec::new());
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);
+        let mut decided = None;
         for output in self.node.step(now, input) {
             match output {
                 Output::Store {
@@ -128,18 +130,20 @@ impl<'a> Driver<'a> {
                 Output::Notice(notice) => run_side_effect(SideEffect::Notice(notice)),
                 Output::Identified(_) | Output::Published(_) => answer = Some(output),
                 Output::Decision(decision) => {
-                    if let Some(meter) = meter {
-                        meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
-                    }
-                    // The session logs it with the client's address, and keeps the reason for its close frame.
-                    execute(Command::Decision(decision).into());
+                    decided = Some(decision.conn);
+                    execute_decision(meter, decision, execute);
                 }
                 Output::Close { conn, why } => {
-                    if let (CloseReason::Denied(_), Closing::Violation(violation)) =
-                        (why, why.closing())
-                    {
-                        // Programs that embed version 0.1 log refusals from this notice.
-                        run_side_effect(SideEffect::Notice(Notice::Violated { conn, violation }));
+                    if let CloseReason::Denied(denial) = why {
+                        if decided != Some(conn) {
+                            execute_decision(meter, refusal_without_rules(conn, denial), execute);
+                        } else if let Closing::Violation(violation) = why.closing() {
+                            // Programs that embed version 0.1 log refusals from this notice.
+                            run_side_effect(SideEffect::Notice(Notice::Violated {
+                                conn,
+                                violation,
+                            }));
+                        }
                     }
                     match meter {
                         Some(meter) if why == CloseReason::Denied(Denial::Blocked) => {
@@ -223,4 +227,16 @@ fn execute_history(
         }
         history::Output::Answer(_) | _ => debug_assert!(false, "nothing executes this output"),
     }
+}
+
+/// The session logs a decision with the client's address, and keeps the reason for its close frame.
+fn execute_decision(
+    meter: Option<&Meter>,
+    decision: Decision,
+    execute: &mut impl FnMut(Instruction),
+) {
+    if let Some(meter) = meter {
+        meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
+    }
+    execute(Command::Decision(decision).into());
 }

@@ -130,7 +130,8 @@ pub enum Output {
     /// Correct the dates of stored messages, because the clock was wrong when they arrived (S2.5).
     CorrectDates(DateCorrection),
     /// The access rules have admitted or refused a client. This is for logs and metrics: a refusal
-    /// is followed by a [`Close`](Self::Close) with the same reason.
+    /// is followed by a [`Close`](Self::Close) with the same reason. Without rules, only a block
+    /// causes this output, and any other refusal causes a [`Notice`](Self::Notice).
     Decision(Decision),
     /// Send a notification, or update a stored subscription.
     Push(push::Output),

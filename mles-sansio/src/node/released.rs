@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 
 use super::Node;
 use crate::Arc;
-use crate::access::{Decision, Rules};
+use crate::access::{Decision, Denial, Rules};
 use crate::api::{
-    Action, Actions, EntryId, Event, Frame, Input, Name, Notice, Now, Output, Record, Sent,
+    Action, Actions, CloseReason, ConnId, EntryId, Event, Frame, Input, Name, Notice, Now, Output,
+    Record, Sent,
 };
 use crate::channel::DateCorrection;
 use crate::publish::{Caller, Published, Rejection};
@@ -24,12 +25,35 @@ pub(super) struct SortedOutputs {
     published: Option<Result<Published, Rejection>>,
 }
 
+/// Carries the reason of a refusal for which the node emits no decision. [`Action::Close`] cannot contain that reason.
+#[must_use]
+pub fn refusal_without_rules(conn: ConnId, denial: Denial) -> Decision {
+    Decision {
+        conn,
+        who: None,
+        denial: Some(denial),
+        was_member: false,
+    }
+}
+
 impl SortedOutputs {
     pub(super) fn is_taken(&self) -> bool {
         self.actions.is_empty()
     }
 
     fn add(&mut self, output: Output) {
+        if let Output::Close {
+            conn,
+            why: CloseReason::Denied(denial),
+        } = output
+            && !self
+                .decisions
+                .iter()
+                .rev()
+                .any(|decision| decision.conn == conn)
+        {
+            self.decisions.push(refusal_without_rules(conn, denial));
+        }
         let other = match Action::try_from(output) {
             Ok(action) => return self.actions.push_back(action),
             Err(other) => other,

@@ -221,13 +221,18 @@ impl Sessions {
         denial: Denial,
         who: Option<Name>,
     ) -> Option<Effect> {
-        cx.out.emit(Output::Decision(Decision {
-            conn,
-            who,
-            denial: Some(denial),
-            was_member: self.session(conn).is_some(),
-        }));
-        cx.out.stats.violations += 1;
+        // A runtime expects decisions only if it has set rules or blocks.
+        if self.access.rules.is_some() || denial == Denial::Blocked {
+            cx.out.emit(Output::Decision(Decision {
+                conn,
+                who,
+                denial: Some(denial),
+                was_member: self.session(conn).is_some(),
+            }));
+            cx.out.stats.violations += 1;
+        } else {
+            cx.out.report_violation(conn, denial.violation());
+        }
         self.close(cx, conn, CloseReason::Denied(denial))
     }
 }

@@ -214,7 +214,10 @@ impl Links {
             let correction = channel.date_correction(cx.now);
             self.correct_dates(cx, group, &correction); // S2.5
             cx.trust_clock(); // V8.4
-            return cx.out.emit(Output::CorrectDates(correction));
+            if cx.config.store_history || cx.out.has_restored || cx.retentions.is_some() {
+                cx.out.emit(Output::CorrectDates(correction));
+            }
+            return;
         }
         if ahead {
             let later = cx.now.mono + cx.config.peering.backoff_max;

@@ -98,6 +98,9 @@ fn denial(denial: Denial) -> Result<&'static str> {
         Denial::ReadOnly => "read_only",
         Denial::WriteOnly => "write_only",
         Denial::Withdrawn => "revoked",
+        Denial::NoList => "no_list",
+        Denial::TooManyFeeds => "too_many_feeds",
+        Denial::TooManyChannels => "too_many_channels",
         other @ (Denial::Blocked | Denial::RateExceeded | _) => return Err(unsupported(&other)),
     })
 }

@@ -257,7 +257,9 @@ fn changed_dates_and_rows_without_checksums_are_no_damage() {
     let file = Fixture::new();
     file.execute("UPDATE archived SET ts = ts + 1, who = 'bob', has_file = NULL, checksum = iif(seq < 9, NULL, checksum)");
     assert!(file.is_intact());
-    file.execute("ALTER TABLE archived DROP COLUMN file_checksum; ALTER TABLE archived DROP COLUMN checksum");
+    file.execute(
+        "ALTER TABLE archived DROP COLUMN file_checksum; ALTER TABLE archived DROP COLUMN checksum",
+    );
     file.destroy_roots(&["archived"]);
     assert_eq!(file.salvage(), (0, false));
     assert_eq!(file.number(COUNT), 1000);

@@ -38,6 +38,18 @@ impl Plan {
                     ..step
                 };
                 self.steps.insert(index, cut);
+                // A power cut excuses the loss of the last ten seconds, so the log needs older messages.
+                let pause = [0, 12, 12, 12][below(4)] * SECOND;
+                self.steps[index..]
+                    .iter_mut()
+                    .for_each(|later| later.at += pause);
+                let post = Step {
+                    action: Action::Post,
+                    count: 9,
+                    size: 8,
+                    ..step
+                };
+                self.steps.insert(index, post);
             } else if action == Action::DamagePayload {
                 let earlier = below(index + 1);
                 let post = Step {

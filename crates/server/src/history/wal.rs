@@ -169,7 +169,7 @@ impl Header {
         } else {
             u32::from_le_bytes
         };
-        for [first, second] in bytes.as_chunks().0.as_chunks().0 {
+        for [first, second] in bytes.as_chunks::<4>().0.as_chunks::<2>().0 {
             sums[0] = sums[0].wrapping_add(word(*first)).wrapping_add(sums[1]);
             sums[1] = sums[1].wrapping_add(word(*second)).wrapping_add(sums[0]);
         }

@@ -93,8 +93,8 @@ pub enum Input {
     /// The runtime answers requests with [`answer_feed`], so feeds resume from the archive (Z3.4).
     EnableFeeds,
     /// Sets the bytes of archived messages that may wait for the sockets of all sessions. Choose at least 3.5
-    /// times the largest message. One more message may exceed the limit, and so may a small batch of each further
-    /// channel. The default is 56 MiB.
+    /// times the largest message. One more message may exceed the limit, and so may a small batch of each
+    /// session. The default is 56 MiB.
     LimitCatchUps(u64),
     /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages, and also before them if
     /// other inputs can arrive meanwhile. The runtime then also gets

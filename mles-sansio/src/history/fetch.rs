@@ -155,6 +155,8 @@ pub struct Fetched {
     pub(crate) repair: Option<Box<Reply>>,
     /// When the archive recorded the latest of the holes, if that is known.
     pub(crate) found: Option<u64>,
+    /// Whether the archive has failed, but is expected back.
+    pub(crate) may_recover: bool,
 }
 
 /// What the archive has of a channel (V5.6). Times are in microseconds since 1970.
@@ -191,8 +193,20 @@ impl Fetched {
             missing: Vec::new(),
             survey: None,
             found: None,
+            may_recover: false,
             feed: None,
             repair: None,
+        }
+    }
+
+    /// The answer of an archive that is expected back soon. The node repeats the request of a client
+    /// that would otherwise miss messages, until the runtime gives another answer. For all other
+    /// requests, this is the same as [`failed`](Self::failed).
+    #[must_use]
+    pub fn unreachable(id: FetchId) -> Self {
+        Self {
+            may_recover: true,
+            ..Self::failed(id)
         }
     }
 
@@ -208,6 +222,7 @@ impl Fetched {
             missing: Vec::new(),
             survey: None,
             found: None,
+            may_recover: false,
             feed: None,
             repair: None,
         }

@@ -16,16 +16,21 @@ use crate::context::Context;
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
 use budget::{Account, Budget, SMALL_BATCH};
 use queue::Queue;
+use schedule::Turn;
 
 mod budget;
 mod frames;
 mod queue;
+mod schedule;
 
 /// Time for the archive to make progress.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Limit on unanswered requests. Each answer may be as large as a message.
 const FETCHES_MAX: usize = 2;
+
+/// Bytes by which the notices and envelopes of a feed may exceed its room.
+const NOTICES_MAX: u64 = 8 << 10;
 
 /// What all catch-ups of a node share.
 #[derive(Clone, Debug, Default, Hash)]
@@ -54,6 +59,7 @@ pub(super) struct CatchUp {
     /// When the archive last made progress.
     progress_at: Instant,
     last_receipt: Option<EntryId>,
+    turn: Option<Turn>,
     pub(super) stage: Stage,
     /// Present if the session is a feed.
     pub(super) feed: Option<FeedProgress>,
@@ -66,10 +72,12 @@ pub(super) enum Stage {
     Fetching {
         deadline: Instant,
         losses: Vec<EntryId>,
-        /// What the request counts in the budget.
+        /// The room that is set aside for the answer.
         bytes: u64,
-        /// Whether the budget was exhausted, so that only a small batch may be sent.
-        is_small: bool,
+    },
+    /// The archive was unreachable.
+    Postponed {
+        until: Instant,
     },
     Sending {
         deadline: Instant,
@@ -91,7 +99,7 @@ impl Sessions {
         };
         cx.channels
             .update(session.group, |it| it.waiting.stop(conn));
-        session.delivery = DeliveryState::CatchingUp(Box::new(CatchUp {
+        let catch_up = Box::new(CatchUp {
             plan,
             feed,
             outlook: Some(outlook),
@@ -102,52 +110,9 @@ impl Sessions {
             last_receipt: None,
             progress_at: cx.now.mono,
             stage: Stage::Queued,
-        }));
-        self.enqueue(conn);
-    }
-
-    /// Starts the fetches of waiting sessions, as far as the limits allow.
-    #[inline]
-    pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
-        while self.catch_ups.may_fetch()
-            && let Some(conn) = self.catch_ups.queue.pop(&self.catch_ups.budget)
-        {
-            self.start_fetch(cx, conn);
-        }
-    }
-
-    fn enqueue(&mut self, conn: ConnId) {
-        if let Some(account) = self.session(conn).map(Account::of) {
-            self.catch_ups.queue.push(account, conn);
-        }
-    }
-
-    pub(crate) fn limit_catch_ups(&mut self, bytes: u64) {
-        self.catch_ups.budget.limit = bytes.max(1);
-        self.catch_ups.queue.retry();
-    }
-
-    fn start_fetch(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
-        let bytes = self.catch_ups.budget.fetch_cost();
-        let is_small = self.catch_ups.budget.is_exhausted();
-        let session = self.session_mut(conn)?;
-        let (mut fetch, losses) = session.next_fetch(cx, conn)?;
-        if is_small {
-            fetch.bytes = SMALL_BATCH;
-        }
-        let deadline = cx.now.mono + FETCH_TIMEOUT;
-        session.catch_up_mut()?.stage = Stage::Fetching {
-            deadline,
-            losses,
-            bytes,
-            is_small,
-        };
-        let account = Account::of(session);
-        self.catch_ups.budget.charge(account, bytes);
-        self.catch_ups.fetches += 1;
-        cx.out.timers.arm(deadline, Timer::History(conn));
-        cx.emit_history(history::Output::Fetch(Box::new(fetch)));
-        Some(())
+            turn: None,
+        });
+        self.enqueue(cx, conn, catch_up);
     }
 
     /// Sends a batch. An answer that comes too late is ignored.
@@ -156,36 +121,20 @@ impl Sessions {
         let Some(session) = self.session(conn) else {
             return;
         };
-        let Some(Stage::Fetching {
-            losses, is_small, ..
-        }) = session.catch_up().map(|it| &it.stage)
-        else {
+        let Some(catch_up) = session.catch_up() else {
             return;
         };
-        let (account, losses, is_small) = (Account::of(session), losses.clone(), *is_small);
-        if let Some((catch_up, channel)) = session.catch_up().zip(cx.channels.get(session.group)) {
-            catch_up.add_window_payloads(channel, &mut fetched);
-        }
-        if is_small && fetched.cost() > SMALL_BATCH {
-            self.wait_for_room(cx, account, conn);
+        let Stage::Fetching { losses, .. } = &catch_up.stage else {
+            return;
+        };
+        if fetched.may_recover && !session.is_watcher && catch_up.would_skip_messages(losses) {
+            self.postpone(cx, conn); // V4.3
             return;
         }
-        self.send_batch(cx, conn, fetched, &losses);
-        if is_small
-            && let Some(catch_up) = self.session(conn).and_then(Session::catch_up)
-            && let Stage::Sending { bytes, .. } = catch_up.stage
-        {
-            self.catch_ups.budget.check_small_batch(account, bytes);
+        if let Some(channel) = cx.channels.get(session.group) {
+            catch_up.add_window_payloads(channel, &mut fetched);
         }
-    }
-
-    /// Drops an answer. The session repeats its request when the budget has room.
-    fn wait_for_room(&mut self, cx: &mut Context, account: Account, conn: ConnId) -> Option<()> {
-        let mut catch_up = self.end_catch_up(cx, conn)?;
-        catch_up.stage = Stage::Queued;
-        self.session_mut(conn)?.delivery = DeliveryState::CatchingUp(catch_up);
-        self.catch_ups.queue.wait_for_room(account, conn);
-        Some(())
+        self.send_batch(cx, conn, fetched, &losses.clone());
     }
 
     pub(crate) fn is_catching_up(&self, conn: ConnId) -> bool {
@@ -194,7 +143,13 @@ impl Sessions {
     }
 
     /// The archive has not answered in time. No session waits for it any longer.
+    /// A postponed request uses the same timer, and is repeated instead.
     pub(crate) fn abandon_fetches(&mut self, cx: &mut Context, conn: ConnId) {
+        let catch_up = self.session(conn).and_then(Session::catch_up);
+        if catch_up.is_some_and(|catch_up| matches!(catch_up.stage, Stage::Postponed { .. })) {
+            self.ask_again(cx, conn);
+            return;
+        }
         self.catch_ups.forget_orphan(cx, conn);
         let queued = core::mem::take(&mut self.catch_ups.queue);
         for conn in [conn].into_iter().chain(queued.into_sessions()) {
@@ -215,14 +170,37 @@ impl Sessions {
         let super::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
             return None;
         };
+        let reserved = match catch_up.stage {
+            Stage::Fetching { bytes, .. } => bytes,
+            Stage::Queued | Stage::Postponed { .. } | Stage::Sending { .. } => SMALL_BATCH,
+        };
+        let (budget, account) = (&self.catch_ups.budget, Account::of(session));
+        let fits = |bytes| bytes <= reserved || budget.admits(account, bytes);
+        let passes_loss = cx
+            .channels
+            .get(session.group)
+            .is_some_and(|channel| catch_up.add_older_window(channel, &mut fetched));
+        let cost = fetched.cost();
+        if !fits(cost) {
+            return self.wait_for_room(conn, catch_up, cost);
+        }
         if let (Some(progress), Some(feed)) = (&mut catch_up.feed, &session.feed) {
             if fetched.progress == Progress::Behind
                 && catch_up.progress_at + FETCH_TIMEOUT <= cx.now.mono
             {
                 fetched.progress = Progress::Failed;
             }
-            let (frames, continues) =
-                progress.batch(cx, feed, fetched, known_losses, &mut catch_up.plan.mark);
+            // The windows can add a large message, so the feed advances only if its frames fit.
+            let mut next = progress.clone();
+            let mut mark = catch_up.plan.mark.clone();
+            let room = budget.room(account).max(reserved);
+            let (frames, continues) = next.batch(cx, feed, fetched, known_losses, room, &mut mark);
+            let bytes = size_of_frames(&frames);
+            if !fits(bytes.saturating_sub(NOTICES_MAX)) {
+                return self.wait_for_room(conn, catch_up, bytes);
+            }
+            *progress = next;
+            catch_up.plan.mark = mark;
             self.feeds.merged = self.feeds.merged.max(progress.seen);
             match continues {
                 true => self.send_and_continue(cx, conn, catch_up, frames),
@@ -235,8 +213,6 @@ impl Sessions {
             catch_up.progress_at = cx.now.mono;
         }
         let mut frames = Vec::new();
-        let channel = cx.channels.get(session.group)?;
-        let passes_loss = catch_up.add_older_window(channel, &mut fetched);
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
@@ -273,7 +249,7 @@ impl Sessions {
         let is_complete =
             is_complete && (fetched.progress == Progress::End || !window.lacks_expired(0));
         // The last batch counts in the budget of the history, so a large one is not the last.
-        if !continues && fetched.cost() <= cx.config.history_bytes / 16 {
+        if !continues && cost <= cx.config.history_bytes / 16 {
             // If its message is gone, only the next answer can confirm it (E3.2).
             let awaited = session
                 .numbering
@@ -310,26 +286,21 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        mut catch_up: Box<CatchUp>,
+        catch_up: Box<CatchUp>,
         frames: Vec<Frame>,
     ) {
         if frames.is_empty() {
-            catch_up.stage = Stage::Queued;
-            self.enqueue(conn);
-        } else {
-            let bytes = frames.iter().map(|it| it.payload.len() as u64).sum();
-            let deadline = cx.now.mono + cx.config.replay_timeout;
-            catch_up.stage = Stage::Sending { deadline, bytes };
-            if let Some(account) = self.session(conn).map(Account::of) {
-                self.catch_ups.budget.charge(account, bytes);
-            }
-            cx.out.timers.arm(deadline, Timer::Replay(conn)); // V4.3
-            let frames = frames.into();
-            cx.out.emit(Output::Replay { conn, frames });
+            self.enqueue(cx, conn, catch_up);
+            return;
         }
-        if let Some(session) = self.session_mut(conn) {
-            session.delivery = DeliveryState::CatchingUp(catch_up);
+        let bytes = size_of_frames(&frames).max(catch_up.turn.map_or(0, |turn| turn.bytes));
+        let deadline = cx.now.mono + cx.config.replay_timeout;
+        if let Some(account) = self.set_stage(conn, catch_up, Stage::Sending { deadline, bytes }) {
+            self.catch_ups.budget.charge(account, bytes);
         }
+        cx.out.timers.arm(deadline, Timer::Replay(conn)); // V4.3
+        let frames = frames.into();
+        cx.out.emit(Output::Replay { conn, frames });
     }
 
     /// Messages up to this time will never arrive. A catch-up reports that before its next batch.
@@ -344,11 +315,13 @@ impl Sessions {
         let Stage::Sending { .. } = self.session(conn)?.catch_up()?.stage else {
             return None;
         };
+        self.ask_again(cx, conn)
+    }
+
+    fn ask_again(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
         let mut catch_up = self.end_catch_up(cx, conn)?;
-        (catch_up.stage, catch_up.progress_at) = (Stage::Queued, cx.now.mono);
-        self.session_mut(conn)?.delivery = DeliveryState::CatchingUp(catch_up);
-        self.enqueue(conn);
-        Some(())
+        catch_up.progress_at = cx.now.mono;
+        self.enqueue(cx, conn, catch_up)
     }
 
     pub(super) fn end_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<Box<CatchUp>> {
@@ -359,12 +332,32 @@ impl Sessions {
     }
 }
 
+fn size_of_frames(frames: &[Frame]) -> u64 {
+    frames.iter().map(|frame| frame.payload.len() as u64).sum()
+}
+
+impl CatchUp {
+    /// Whether the client has a position that the window does not reach. Once it has received the
+    /// window, it drops all older messages (E4.1).
+    fn would_skip_messages(&self, losses: &[EntryId]) -> bool {
+        let has_position = self
+            .plan
+            .since
+            .as_ref()
+            .is_some_and(|since| since.first().is_some());
+        let is_placed = self
+            .outlook
+            .is_some_and(|outlook| outlook.unknown_id.is_none());
+        has_position && !(is_placed && losses.is_empty())
+    }
+}
+
 impl CatchUps {
-    /// Even the answer to a small request may be as large as a message, so those requests take turns.
+    /// Any answer may be as large as a message, so requests take turns while memory is scarce.
     #[inline]
     fn may_fetch(&self) -> bool {
         let unanswered = self.fetches + self.orphans.len();
-        unanswered == 0 || unanswered < FETCHES_MAX && !self.budget.is_exhausted()
+        unanswered == 0 || unanswered < FETCHES_MAX && !self.budget.is_nearly_full()
     }
 
     /// Ends the catch-up of a session that leaves.
@@ -385,7 +378,7 @@ impl CatchUps {
 
     fn free(&mut self, session: &Session, bytes: u64) {
         self.budget.release(Account::of(session), bytes);
-        self.queue.end_turn(Account::of(session));
+        self.queue.retry();
     }
 
     /// Takes a session's catch-up, and frees its timer and its share of the limits.
@@ -402,7 +395,8 @@ impl CatchUps {
             return None;
         };
         match catch_up.stage {
-            Stage::Queued => {}
+            Stage::Queued => self.queue.forget(conn),
+            Stage::Postponed { until } => cx.out.timers.disarm(until, Timer::History(conn)),
             Stage::Fetching {
                 deadline, bytes, ..
             } => {

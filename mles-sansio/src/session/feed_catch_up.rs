@@ -146,12 +146,14 @@ impl FeedProgress {
     }
 
     /// Returns the frames for an answer, and whether another batch follows. `known_losses` is from [`fetch`](Self::fetch).
+    /// The batch ends before it exceeds `room` bytes, but contains all late messages, and at least one message.
     pub(super) fn batch(
         &mut self,
         cx: &Context,
         feed: &Feed,
         fetched: Fetched,
         known_losses: &[EntryId],
+        room: u64,
         mark: &mut Option<Frame>,
     ) -> (Vec<Frame>, bool) {
         let sources = feed.sources(cx);
@@ -202,7 +204,10 @@ impl FeedProgress {
             if key > self.after && horizon.as_ref().is_some_and(|horizon| key > *horizon) {
                 break;
             }
-            if key > self.after && bytes > cx.config.history_channel_bytes {
+            let cost = message.as_ref().map_or(0, |message| message.record.cost());
+            let is_full =
+                bytes > cx.config.history_channel_bytes || bytes > 0 && bytes + cost > room;
+            if key > self.after && is_full {
                 return (frames, true);
             }
             frames.extend(mark.take_if(|_| Some(&key) > self.end.as_ref()));
@@ -212,11 +217,12 @@ impl FeedProgress {
                 && !core::mem::replace(&mut self.has_passed_cursor, true);
             let is_deleted = cx.deletions.find(&key.channel, key.position.id).is_some(); // V3.1
             if let Some(message) = message.filter(|_| !is_cursor && !is_deleted) {
-                bytes += message.record.cost();
-                frames.push(match message.stub {
+                let frame = match message.stub {
                     Some(_) => Frame::text(GAP_NOTICE),
                     None => feed::entry(&key.channel, &message.record),
-                });
+                };
+                bytes += cost.max(frame.payload.len() as u64);
+                frames.push(frame);
             }
             if key > self.after {
                 self.after = key;

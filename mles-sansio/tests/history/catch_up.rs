@@ -5,11 +5,11 @@ use std::ops::ControlFlow;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{
-    self, Archived, Fetch, Hole, Input, MemoryRows, Progress, Retention, Retentions, Rows, Scan,
-    Stub,
+    self, Archived, Fetch, Fetched, Hole, Input, MemoryRows, Progress, Retention, Retentions, Rows,
+    Scan, Stub,
 };
 use mles_sansio::{EntryId, NodeId};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::harness::{A, B, SECOND, Server, config, erase, id, record};
 use super::store::ROOM;
@@ -179,9 +179,9 @@ fn slow_readers_leave_room_for_another_channel() {
     let mut server = Server::disabled(config(2));
     let rules = [ROOM, "quiet"].map(|name| (Channels::One(name.into()), Retention::Forever));
     server.step(Input::Enable(Retentions::new(rules.to_vec()).into()));
-    // A batch has two messages, so two batches take more than half of the limit.
-    server.step(Input::LimitCatchUps(7000));
-    server.post(&vec!["m".repeat(1000); 7].join(" "));
+    // Two messages take more than half of the limit.
+    server.step(Input::LimitCatchUps(3_500_000));
+    server.post(&vec!["m".repeat(1_000_000); 3].join(" "));
     let slow = [(); 5].map(|()| {
         server.stalled.insert(server.next_conn());
         server.join(json!({"start": 1}))
@@ -193,33 +193,108 @@ fn slow_readers_leave_room_for_another_channel() {
     assert!(server.take(quiet).starts_with("answer"));
 }
 
-/// A stalled reader has exhausted the budget, and a reader of another channel joins. The store
-/// answers both with these messages.
-fn join_without_room(messages: &str) -> (Server, u64, u64) {
-    let mut server = Server::disabled(config(2));
-    let rules = [ROOM, "quiet"].map(|name| (Channels::One(name.into()), Retention::Forever));
-    server.step(Input::Enable(Retentions::new(rules.to_vec()).into()));
-    server.step(Input::LimitCatchUps(1));
+/// The channel has a file and then these messages. Returns the fields for a reader of those.
+fn after_a_file(limit: u64, messages: &str) -> (Server, Value) {
+    let mut server = Server::kept(2);
+    server.step(Input::LimitCatchUps(limit));
+    let file = server.post(&"f".repeat(1_000_000)).remove(0);
     server.post(messages);
+    (server, json!({"start": file.ts + 1}))
+}
+
+fn stalled_reader(server: &mut Server) -> u64 {
     server.stalled.insert(server.next_conn());
-    let slow = server.join(json!({"start": 1}));
-    let quiet = server.join(json!({"start": 1, "channel": "quiet", "since": id(A, 1)}));
-    (server, slow, quiet)
+    server.join(json!({"start": 1}))
 }
 
 #[test]
 fn small_messages_pass_an_exhausted_budget() {
-    let (mut server, _, quiet) = join_without_room("m1 m2 m3 m4 m5");
-    assert!(server.take(quiet).ends_with(" m1 m2 m3 m4 m5"));
+    let (mut server, rest) = after_a_file(1, "m1 m2 m3 m4 m5");
+    stalled_reader(&mut server);
+    assert_eq!(server.replay(rest), "answer m1 m2 m3 m4 m5");
 }
 
 #[test]
-fn a_large_message_waits_for_room_in_the_budget() {
-    let large = "m".repeat(20_000);
-    let (mut server, slow, quiet) = join_without_room(&format!("m1 m2 {large} m4 m5"));
-    assert!(server.take(quiet).ends_with(" m1 m2"));
+fn slow_readers_of_files_leave_room_for_smaller_messages() {
+    let messages = format!("m1 {} m3 m4 m5", "p".repeat(300_000));
+    let (mut server, rest) = after_a_file(3_500_000, &messages);
+    for _ in 0..8 {
+        stalled_reader(&mut server);
+    }
+    assert!(server.replay(rest).ends_with(&messages));
+}
+
+#[test]
+fn a_fast_reader_waits_for_room_only_once() {
+    let later = format!("{0} m4 {0} m6 m7", "m".repeat(20_000));
+    let (mut server, rest) = after_a_file(1, &format!("m1 m2 {later}"));
+    let slow = stalled_reader(&mut server);
+    let fast = server.join(rest);
+    let next = stalled_reader(&mut server);
+    assert_eq!(server.take(fast), "answer m1 m2");
+    assert!(server.take(next).is_empty());
     server.step(lost(slow));
-    assert_eq!(server.take(quiet), format!("{large} m4 m5"));
+    assert!(server.take(fast) == later);
+    assert!(server.take(next).starts_with("answer fff"));
+}
+
+/// Z3.4
+#[test]
+fn a_feed_that_waits_at_a_large_message_of_the_window_delays_nobody() {
+    let (mut server, rest) = after_a_file(1, "m0");
+    server.step(Input::EnableFeeds);
+    let first = server.join(json!({"feed": true, "watch": 0}));
+    let large = "m".repeat(100_000);
+    server.post(&format!("m1 m2 m3 m4 {large}"));
+    let cursor = server.envelope_with(first, "at")["cursor"].take();
+    let mut archive = [(ROOM.into(), server.store.rows())];
+    archive[0].1.messages.pop();
+    let answer_feed = |server: &mut Server| {
+        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+            let Ok(fetched) = history::answer_feed(&archive, &fetch, Progress::End);
+            server.deliver(fetched);
+        }
+        server.held = None;
+    };
+    let watcher = |start| json!({"start": start, "watch": 100, "sent": null});
+    server.stalled.insert(server.next_conn());
+    let slow = server.join(watcher(json!(1)));
+    server.hold_fetches();
+    let feed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
+    answer_feed(&mut server);
+    assert_eq!(server.take(feed), "m2 m3 m4");
+    assert!(
+        server
+            .replay(watcher(rest["start"].clone()))
+            .starts_with("m0 m1 m2 m3")
+    );
+    server.step(lost(server.next_conn() - 1));
+    server.hold_fetches();
+    server.step(lost(slow));
+    answer_feed(&mut server);
+    assert!(server.take(feed) == large);
+}
+
+/// V4.3
+#[test]
+fn only_a_client_that_resumes_waits_for_an_unreachable_archive() {
+    let mut server = Server::kept(2);
+    let since = server.post("m1 m2 m3 m4 m5")[0].id().to_string();
+    server.hold_fetches();
+    let resuming = [(); 3].map(|()| server.join(json!({"start": 1, "since": since})));
+    let new = server.join(json!({"start": 1}));
+    for _ in 0..100 {
+        server.wait(SECOND);
+        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+            server.deliver(Fetched::unreachable(fetch.id));
+        }
+    }
+    assert_eq!(server.take(new), "answer+gap m4 m5");
+    server.held = None;
+    server.wait(2 * SECOND);
+    for conn in resuming {
+        assert_eq!(server.take(conn), "answer m2 m3 m4 m5");
+    }
 }
 
 #[test]

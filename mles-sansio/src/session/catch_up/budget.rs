@@ -1,8 +1,8 @@
-//! Divides the memory for catch-ups among channels.
+//! Divides the memory for catch-ups.
 //!
-//! A channel may fetch more only while it uses clearly less than what is still free. Its slow
-//! readers therefore leave room for another channel. If the readers of several channels exhaust the
-//! budget together, each other channel still gets one small batch at a time.
+//! A batch must leave room in proportion to its size. Slow readers of large messages therefore
+//! leave room for smaller ones, and those of one channel leave room for another channel. A small
+//! batch needs no room at all.
 
 use alloc::collections::BTreeMap;
 
@@ -26,10 +26,10 @@ impl Account {
 pub(super) struct Budget {
     pub(super) limit: u64,
     total: u64,
-    used: BTreeMap<Account, u64>,
-    /// An account whose small batch became large, because messages of a window were added to it.
-    /// Until that batch is sent, no account gets a small batch.
-    overdrawn: Option<Account>,
+    /// The number of batches of each account.
+    by_account: BTreeMap<Account, usize>,
+    /// The number of batches of each size.
+    by_size: BTreeMap<u64, usize>,
 }
 
 impl Default for Budget {
@@ -37,77 +37,56 @@ impl Default for Budget {
         Self {
             limit: 56 << 20,
             total: 0,
-            used: BTreeMap::new(),
-            overdrawn: None,
+            by_account: BTreeMap::new(),
+            by_size: BTreeMap::new(),
         }
     }
 }
 
 impl Budget {
-    /// What an unanswered request counts: its answer may be as large as a message.
-    pub(super) fn fetch_cost(&self) -> u64 {
-        self.limit / 4
+    /// Whether a message of the largest size may not fit any more.
+    pub(super) fn is_nearly_full(&self) -> bool {
+        self.total > self.limit - self.limit / 4
     }
 
-    pub(super) fn is_exhausted(&self) -> bool {
-        self.total >= self.limit
+    /// The largest batch that leaves a quarter of its size free. A further batch of an account also
+    /// leaves its own size for another account.
+    pub(super) fn room(&self, account: Account) -> u64 {
+        let quarters = if self.by_account.contains_key(&account) {
+            9
+        } else {
+            5
+        };
+        SMALL_BATCH.max(self.limit.saturating_sub(self.total) / quarters * 4)
     }
 
-    pub(super) fn has_room(&self, account: Account) -> bool {
-        let margin = self
-            .used
-            .get(&account)
-            .map_or(0, |used| used + self.fetch_cost());
-        self.total + margin < self.limit
-    }
-
-    pub(super) fn allows_small_batch(&self, account: Account) -> bool {
-        self.overdrawn.is_none() && !self.used.contains_key(&account)
-    }
-
-    /// Notes whether a small batch became large. `bytes` is what its frames were charged. They may
-    /// take twice its cost, because they include envelopes.
-    pub(super) fn check_small_batch(&mut self, account: Account, bytes: u64) {
-        if bytes > 2 * SMALL_BATCH {
-            self.overdrawn = Some(account);
-        }
+    /// One batch may exceed the limit, so that many smaller ones cannot keep it out forever.
+    pub(super) fn admits(&self, account: Account, bytes: u64) -> bool {
+        let is_by_far_the_largest = || self.by_size.range(bytes / 2..).next().is_none();
+        bytes <= self.room(account) || self.total <= self.limit && is_by_far_the_largest()
     }
 
     pub(super) fn charge(&mut self, account: Account, bytes: u64) {
-        self.total += bytes;
-        *self.used.entry(account).or_default() += bytes;
+        if bytes > SMALL_BATCH {
+            self.total += bytes;
+            *self.by_account.entry(account).or_default() += 1;
+            *self.by_size.entry(bytes).or_default() += 1;
+        }
     }
 
     pub(super) fn release(&mut self, account: Account, bytes: u64) {
-        self.total -= bytes;
-        let used = self.used.entry(account).or_default();
-        *used -= bytes;
-        if *used == 0 {
-            self.used.remove(&account);
-            self.overdrawn.take_if(|it| *it == account);
+        if bytes > SMALL_BATCH {
+            self.total -= bytes;
+            count_down(&mut self.by_account, account);
+            count_down(&mut self.by_size, bytes);
         }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_small_batch_that_became_large_stops_others_until_it_is_sent() {
-        let [feed, quiet] = [1, 2].map(|id| Account(GroupId(id)));
-        let mut budget = Budget::default();
-        budget.charge(feed, SMALL_BATCH);
-        budget.check_small_batch(feed, SMALL_BATCH);
-        assert!(!budget.allows_small_batch(feed));
-        assert!(budget.allows_small_batch(quiet));
-
-        budget.charge(feed, 1 << 20);
-        budget.check_small_batch(feed, 1 << 20);
-        assert!(!budget.allows_small_batch(quiet));
-
-        budget.release(feed, SMALL_BATCH + (1 << 20));
-        assert!(budget.allows_small_batch(feed));
-        assert!(budget.allows_small_batch(quiet));
+fn count_down<K: Ord>(counts: &mut BTreeMap<K, usize>, key: K) {
+    let count = counts.get_mut(&key).expect("the batch was charged");
+    *count -= 1;
+    if *count == 0 {
+        counts.remove(&key);
     }
 }

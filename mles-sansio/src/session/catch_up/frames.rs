@@ -21,7 +21,7 @@ impl CatchUp {
         let lacks = |id| !self.plan.since.as_ref().is_some_and(|it| it.covers(id));
         let window = channel.history.newest_messages().map(|(_, record)| record);
         let older = window.filter(|record| {
-            (self.plan.floor..first.record.ts).contains(&record.ts)
+            (self.plan.floor.max(fetched.start)..first.record.ts).contains(&record.ts)
                 && record.origin != first.record.origin
                 && lacks(record.id())
         });

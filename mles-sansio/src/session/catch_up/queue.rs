@@ -1,6 +1,6 @@
 //! The sessions that wait for a request to the archive. Their accounts take turns.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 
 use super::budget::{Account, Budget};
 use crate::api::ConnId;
@@ -11,10 +11,17 @@ pub(super) struct Queue {
     sessions: BTreeMap<Account, VecDeque<ConnId>>,
     /// Each account that has a waiting session.
     turns: VecDeque<Account>,
-    /// This many accounts at the front have found no room since memory was last freed.
+    /// The sessions whose next batch has found no room. They precede the others when it fits.
+    need_room: VecDeque<Need>,
+    /// This many of them have found no room since memory was last freed.
     passed_over: usize,
-    /// The sessions whose next message does not fit into a small batch.
-    need_room: BTreeSet<ConnId>,
+}
+
+#[derive(Clone, Copy, Debug, Hash)]
+struct Need {
+    account: Account,
+    conn: ConnId,
+    bytes: u64,
 }
 
 impl Queue {
@@ -24,46 +31,45 @@ impl Queue {
             self.turns.push_back(account);
         }
         sessions.push_back(conn);
-        // Unlike the other sessions of its account, this one may be able to use a small batch.
-        if !self.need_room.is_empty() {
-            self.retry();
-        }
     }
 
-    /// Like [`push`](Self::push), but a small batch is of no use to this session.
-    pub(super) fn wait_for_room(&mut self, account: Account, conn: ConnId) {
-        self.push(account, conn);
-        self.need_room.insert(conn);
+    pub(super) fn wait_for_room(&mut self, account: Account, conn: ConnId, bytes: u64) {
+        self.need_room.push_back(Need {
+            account,
+            conn,
+            bytes,
+        });
     }
 
-    /// The first session that has room or can use a small batch, of the first account that has one.
+    /// The session gets back the room that it has just freed.
+    pub(super) fn continue_turn(&mut self, account: Account, conn: ConnId, bytes: u64) {
+        self.need_room.push_front(Need {
+            account,
+            conn,
+            bytes,
+        });
+        self.retry();
+    }
+
+    /// The next session, and the room that it has waited for.
     #[inline]
-    pub(super) fn pop(&mut self, budget: &Budget) -> Option<ConnId> {
-        let index = loop {
-            match self.next_of(*self.turns.get(self.passed_over)?, budget) {
-                Some(index) => break index,
-                None => self.passed_over += 1,
+    pub(super) fn pop(&mut self, budget: &Budget) -> Option<(ConnId, Option<u64>)> {
+        while let Some(&need) = self.need_room.get(self.passed_over) {
+            if budget.admits(need.account, need.bytes) {
+                self.need_room.remove(self.passed_over);
+                return Some((need.conn, Some(need.bytes)));
             }
-        };
-        let account = self.turns.remove(self.passed_over)?;
+            self.passed_over += 1;
+        }
+        let account = self.turns.pop_front()?;
         let sessions = self.sessions.entry(account).or_default();
-        let conn = sessions.remove(index)?;
-        self.need_room.remove(&conn);
-        match sessions.is_empty() {
-            true => _ = self.sessions.remove(&account),
-            false => self.turns.push_back(account),
+        let conn = sessions.pop_front()?;
+        if sessions.is_empty() {
+            self.sessions.remove(&account);
+        } else {
+            self.turns.push_back(account);
         }
-        Some(conn)
-    }
-
-    /// The index of the account's first session that may fetch.
-    fn next_of(&self, account: Account, budget: &Budget) -> Option<usize> {
-        if budget.has_room(account) {
-            return Some(0);
-        }
-        let sessions = self.sessions.get(&account);
-        let sessions = sessions.filter(|_| budget.allows_small_batch(account))?;
-        sessions.iter().position(|it| !self.need_room.contains(it))
+        Some((conn, None))
     }
 
     /// The budget has more room.
@@ -71,19 +77,15 @@ impl Queue {
         self.passed_over = 0;
     }
 
-    /// An account has freed memory. The other accounts may use that memory first.
-    pub(super) fn end_turn(&mut self, account: Account) {
+    /// Room may stay scarce for long, so a session that has ended must not keep waiting for it.
+    pub(super) fn forget(&mut self, conn: ConnId) {
+        self.need_room.retain(|need| need.conn != conn);
         self.retry();
-        if self.sessions.contains_key(&account)
-            && let Some(index) = self.turns.iter().rposition(|other| *other == account)
-        {
-            self.turns.remove(index);
-            self.turns.push_back(account);
-        }
     }
 
     pub(super) fn into_sessions(self) -> impl Iterator<Item = ConnId> {
-        self.sessions.into_values().flatten()
+        let need_room = self.need_room.into_iter().map(|need| need.conn);
+        self.sessions.into_values().flatten().chain(need_room)
     }
 }
 
@@ -97,16 +99,16 @@ mod tests {
         let [stalled, quiet] = [1, 2].map(|id| Account(GroupId(id)));
         let (mut queue, mut budget) = (Queue::default(), Budget::default());
         budget.charge(stalled, budget.limit);
-        queue.wait_for_room(quiet, ConnId(1));
+        queue.wait_for_room(quiet, ConnId(1), 1 << 20);
         assert_eq!(queue.pop(&budget), None);
 
         queue.push(quiet, ConnId(2));
-        assert_eq!(queue.pop(&budget), Some(ConnId(2)));
+        assert_eq!(queue.pop(&budget), Some((ConnId(2), None)));
         assert_eq!(queue.pop(&budget), None);
 
         budget.release(stalled, budget.limit);
         queue.retry();
-        assert_eq!(queue.pop(&budget), Some(ConnId(1)));
+        assert_eq!(queue.pop(&budget), Some((ConnId(1), Some(1 << 20))));
     }
 
     #[test]
@@ -117,6 +119,6 @@ mod tests {
             queue.push(account, ConnId(conn));
         }
         let order = core::iter::from_fn(|| queue.pop(&Budget::default()));
-        assert!(order.eq([1, 3, 2].map(ConnId)));
+        assert!(order.map(|(conn, _)| conn).eq([1, 3, 2].map(ConnId)));
     }
 }

@@ -5,12 +5,12 @@
 //!
 //! | use | shares | at the limit |
 //! |---|---|---|
-//! | arriving messages | 2 | the slowest sender gets 4004 or 503 |
+//! | large arriving messages | 2 | senders wait, and a stalled one gets 4004 or 503 |
 //! | outboxes and buffers | 2.5 for each I/O thread | the slowest readers are disconnected |
 //! | messages that wait for the archive | 1 | senders are paused, and any excess reduces the first row |
 //! | catch-ups from the archive | 3.5, and 1 for the last answer | large messages wait |
-//! | pages and downloads | 2, and 1 for the last page | 503 |
-//! | short-lived copies, and the catch-up of a peer | 1.5 | |
+//! | pages and downloads | 2, and 1 for the last page | large responses wait, and get 503 after 30 s |
+//! | small arriving messages, short-lived copies, and the catch-up of a peer | 1.5 | |
 //!
 //! `tests/memory/run.py` loads all of them at once. Add each new buffer that grows with load to both places.
 
@@ -84,7 +84,7 @@ impl Budgets {
         limited_budget(self.incoming(0), 2 * self.share as usize)
     }
 
-    /// For arriving messages, while this many bytes wait for the archive. Small messages always have room.
+    /// For arriving messages, while this many bytes wait for the archive.
     pub(crate) fn incoming(self, backlog: u64) -> usize {
         let excess = backlog.saturating_sub(self.backlog());
         (2 * self.share).saturating_sub(excess).max(256 * KIB) as usize
@@ -149,13 +149,35 @@ pub(crate) fn for_new_server() -> u64 {
     suggestion(limits.into_iter().flatten().fold(512 * MIB, u64::min)).unwrap_or(MEMORY_MIN)
 }
 
-/// The lowest limit of this process's control group and its parents, with cgroups v2.
+/// The lowest limit of this process's control group and its parents.
 pub(crate) fn group_limit() -> Option<u64> {
-    let groups = fs::read_to_string("/proc/self/cgroup").ok()?;
-    let group = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
-    let limits = Path::new(group).ancestors().filter_map(|group| {
-        let limit = fs::read_to_string(format!("/sys/fs/cgroup{}/memory.max", group.display()));
-        limit.ok()?.trim().parse().ok()
-    });
-    limits.min()
+    group_limit_in(&|path| fs::read_to_string(path).ok())
 }
+
+/// A container can see its own group at the root of the hierarchy, which is among the parents.
+fn group_limit_in(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
+    let mut limits = Vec::new();
+    for line in read("/proc/self/cgroup")?.lines() {
+        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+        let files: &[&str] = match controllers {
+            // Above `memory.high`, the kernel slows the server almost to a halt.
+            "" => &["memory.max", "memory.high"],
+            _ if controllers.split(',').any(|name| name == "memory") => &["memory.limit_in_bytes"],
+            _ => continue,
+        };
+        let root = Path::new("/sys/fs/cgroup").join(controllers);
+        for group in Path::new(group.trim_start_matches('/')).ancestors() {
+            let limit = |file| {
+                read(root.join(group).join(file).to_str()?)?
+                    .trim()
+                    .parse::<u64>()
+                    .ok()
+            };
+            limits.extend(files.iter().filter_map(limit));
+        }
+    }
+    limits.into_iter().filter(|limit| *limit < NO_LIMIT).min()
+}
+
+/// cgroups v1 shows a missing limit as a huge number: almost 8 TiB with a kernel of 32 bits.
+const NO_LIMIT: u64 = 1 << 42;

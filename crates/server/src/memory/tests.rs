@@ -107,3 +107,34 @@ fn a_lowered_message_limit_causes_a_warning_only_with_peers() {
     ));
     assert!(!warns("--memory 96MiB"));
 }
+
+#[test]
+fn the_lowest_limit_of_either_version_of_cgroups_counts() {
+    let limit = |groups: &str, files: &[(&str, &str)]| {
+        group_limit_in(&|path| match path.strip_prefix("/sys/fs/cgroup/") {
+            Some(path) => Some(format!(
+                "{}\n",
+                files.iter().find(|(name, _)| *name == path)?.1
+            )),
+            None => Some(groups.to_owned()),
+        })
+    };
+    let service = [
+        ("a/memory.max", "900"),
+        ("a/b/memory.max", "max"),
+        ("a/b/memory.high", "700"),
+    ];
+    assert_eq!(limit("0::/a/b\n", &service), Some(700));
+    assert_eq!(limit("0::/a/c\n", &service), Some(900));
+    let hybrid = "5:cpu,cpuacct:/\n4:memory:/docker/x\n0::/\n";
+    for (file, expected) in [
+        (("memory/docker/x/memory.limit_in_bytes", "500"), Some(500)),
+        (("memory/memory.limit_in_bytes", "600"), Some(600)),
+        (
+            ("memory/memory.limit_in_bytes", "9223372036854771712"),
+            None,
+        ),
+    ] {
+        assert_eq!(limit(hybrid, &[file]), expected);
+    }
+}

@@ -193,7 +193,7 @@ fn other(what: impl Into<String>) -> UpgradeError {
 impl fmt::Display for UpgradeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Status(503) => f.write_str("it has no room now (HTTP 503)"),
+            Self::Status(503) => f.write_str("it is unavailable (HTTP 503)"),
             Self::Status(code) => write!(f, "it answers with HTTP {code}"),
             Self::Other(what) => f.write_str(what),
         }

@@ -248,6 +248,9 @@ impl Admission {
     /// Turns a pending connection into a session, which is never evicted.
     pub fn start_session_of(&self, id: u64) -> Availability {
         let started = lock(&self.limiter).start_session(id);
+        if let Err(refused @ Refused::Sessions) = started {
+            self.count_refusal(refused);
+        }
         // An evicted connection has no time left to read the refusal.
         started.map_or(Availability::Full, |()| Availability::Open)
     }
@@ -256,7 +259,7 @@ impl Admission {
     pub fn start_session(&self, connection: &AdmittedConnection) -> Availability {
         let started = lock(&self.limiter).start_session(connection.id);
         if let Err(refused @ Refused::Sessions) = started {
-            refusals::log_refusal(connection.address.to_canonical(), refused);
+            self.refuse(connection.address, refused);
         }
         started.map_or(Availability::Full, |()| Availability::Open)
     }
@@ -277,9 +280,6 @@ impl Admission {
     /// Counts an HTTP response other than 101.
     pub fn answered(&self, status: u16) {
         lock(&self.counters).answered(status);
-        if status == 503 && !self.stopping.load(Ordering::Relaxed) {
-            self.count_refusal(Refused::Sessions);
-        }
     }
 
     /// Counts a connection that closed before it got a response.
@@ -357,8 +357,7 @@ mod tests {
         );
         let (second, _) = admission.admit(one).unwrap();
         assert_eq!(admission.counters(), expected);
-        admission.answered(503);
-        expected.answered(503);
+        assert_eq!(admission.start_session(&second), Availability::Full);
         expected.refused(Refused::Sessions);
         assert_eq!(admission.counters(), expected);
         assert_eq!(admission.admit(one).unwrap_err(), Refused::PerIp);
@@ -378,8 +377,7 @@ mod tests {
         expected.refused(Refused::Rate);
         admission.failed();
         expected.failed();
-        // During shutdown a 503 does not mean "full".
-        admission.stopping.store(true, Ordering::Relaxed);
+        // A status does not tell the cause.
         admission.answered(503);
         expected.answered(503);
         assert_eq!(admission.counters(), expected);

@@ -69,5 +69,5 @@ fn what_is_wrong_is_told(binary: &Binary) {
     // No WebSocket is granted to who may not have a session.
     let full = Server::start(binary, "--max-sessions 1");
     let _last = full.join("last", "c");
-    warning(bridged(binary, &full), &["HTTP 503", "it has no room now"]);
+    warning(bridged(binary, &full), &["HTTP 503", "it is unavailable"]);
 }

@@ -103,7 +103,7 @@ impl DialError {
             permanent: !matches!(status, 408 | 425 | 429 | 500..600),
             text: match status {
                 429 => format!("{shown} is asked too often (HTTP 429): try again later"),
-                503 => format!("{shown} has no room now (HTTP 503): try again later"),
+                503 => format!("{shown} is unavailable (HTTP 503): try again later"),
                 200 | 400 | 426 => format!(
                     "{shown} answers with HTTP {status}: is it a Mles server? A proxy in front of it has to let WebSockets through"
                 ),

@@ -22,6 +22,7 @@ use super::status::{
 use crate::history::location::directory_of;
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
+use crate::observe::refusals::Cause;
 use crate::program::{changed_settings, startup};
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -129,11 +130,31 @@ impl Operator {
             let text = "The server uses more than 90 % of its memory limit. Raise the limit, or lower --history-bytes.";
             status.warn("memory_high", text);
         }
+        // Without the setting, the warning is only an estimate for overload.
+        if self.settings.memory.is_some()
+            && let Some(limit) = status.memory_limit_bytes
+            && let Some(warning) = crate::memory::warning(&self.settings, limit)
+        {
+            status.warn(
+                "memory_above_limit",
+                format!("--memory is too high; {warning}."),
+            );
+        }
         let refusal = self.admission.last_refusal();
         if let Some((at, why)) = refusal.filter(|(at, _)| at.elapsed() < RECENT) {
             let seconds = at.elapsed().as_secs();
             let text = format!("A limit refused a connection {seconds} s ago: {why}.");
             status.warn("connections_refused", text);
+        }
+        for cause in Cause::ALL {
+            if let Some(at) = cause.tally().last.filter(|at| at.elapsed() < RECENT) {
+                let seconds = at.elapsed().as_secs();
+                let text = format!(
+                    "A request was refused {seconds} s ago: {}.",
+                    cause.description()
+                );
+                status.warn("connections_refused", text);
+            }
         }
     }
 

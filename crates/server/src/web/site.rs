@@ -22,6 +22,7 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use crate::config::WebConfig;
+use crate::observe::refusals::Cause;
 use coding::Variant;
 use files::Files;
 use headers::{Headers, METHODS};
@@ -189,10 +190,16 @@ impl Sites {
                 return None;
             }
             _ if is_missing(error) => return None,
-            Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM) => (
-                format!("can't open files of the sites: {error}; raise the limit of open files"),
-                Response::text(503, "The server is busy. Try again soon.").with("Retry-After", "5"),
-            ),
+            Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM) => {
+                Cause::OpenFiles.count();
+                (
+                    format!(
+                        "can't open files of the sites: {error}; raise the limit of open files"
+                    ),
+                    Response::text(503, "The server is busy. Try again soon.")
+                        .with("Retry-After", "5"),
+                )
+            }
             Some(Errno::ACCESS | Errno::PERM) => (
                 format!("can't read '{path}': {error}; give the server's user permission"),
                 Response::text(403, "The server is not allowed to read this file."),

@@ -132,7 +132,7 @@ fn who_is_no_mles_server() {
     for (answer, what) in [
         ("\x15\x03\x01".to_owned(), "does not speak HTTP"),
         (other("101", "404"), "HTTP 404"),
-        (other("101", "503"), "no room"),
+        (other("101", "503"), "unavailable"),
         (
             other("Accept: ", "Accept: x"),
             "not a valid WebSocket upgrade",

@@ -8,6 +8,7 @@ use mles_connection::http::STATUSES;
 use mles_sansio::{Closing, Violation};
 
 use super::{INFALLIBLE, Snapshot};
+use crate::observe::refusals::Cause;
 
 impl Snapshot {
     /// The text for Prometheus.
@@ -62,7 +63,7 @@ impl Snapshot {
         }
 
         text.single("mles_connections_total", "Connections accepted, including those refused afterwards.", self.accepted);
-        text.labelled("mles_refused_connections_total", "Connections refused, by the option that sets the limit. With filelimit, a new connection replaces an old one.", "reason", counters.refusals());
+        text.labelled("mles_refused_connections_total", "Connections and requests refused, by the limit or other cause. With filelimit, a new connection replaces an old one.", "reason", counters.refusals().into_iter().chain(Cause::ALL.map(|cause| (cause.label(), cause.tally().count))));
         text.single("mles_failed_connections_total", "Connections that ended without a response, such as failed TLS handshakes.", counters.failed);
         let mut answers: BTreeMap<u16, u64> = STATUSES.map(|status| (status, 0)).into();
         answers.extend(&counters.answers);

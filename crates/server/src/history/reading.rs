@@ -143,13 +143,14 @@ impl Reading<'_> {
         }
     }
 
+    /// Whether the archive is that of another server.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.history.remote.is_some()
+    }
+
     /// The file in which this server's archive has the payload of a message.
     pub(crate) fn stored_file(&self, id: EntryId) -> Option<std::fs::File> {
-        let archive = self
-            .view
-            .archive
-            .as_ref()
-            .filter(|_| self.history.remote.is_none())?;
+        let archive = self.view.archive.as_ref().filter(|_| !self.is_remote())?;
         match archive.reader.open_payload(&archive.channel, id).ok()?? {
             Payload::File(file) => Some(file),
             Payload::Bytes(_) => None,

@@ -3,10 +3,9 @@
 //! This server checks permissions, hides deleted messages and composes pages, as it does with an archive of its own. The
 //! archive server only answers the queries of [`FileReader`], to anyone who proves the peer key.
 
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use mles_common::io::address::Address;
@@ -20,7 +19,7 @@ use super::erase::{Candidate, Filter};
 use super::shared::{FileReader, Found, Payload, Position, Unavailable};
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
-use client::Client;
+use client::{Client, OUTAGE_MAX};
 use wire::{Answer, Query};
 
 mod client;
@@ -39,34 +38,10 @@ const LAG_MAX: u64 = 5_000_000;
 /// Time between two requests while the archive server lags.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// No further payload is loaded while clients have yet to read this many bytes of payloads.
-const DOWNLOADS_MAX: u64 = 32 << 20;
-
 #[derive(Debug)]
 pub(crate) struct RemoteArchive {
     pub(crate) retentions: Arc<Retentions>,
     client: Client,
-    downloads: Arc<AtomicU64>,
-}
-
-/// A payload that counts towards [`DOWNLOADS_MAX`] until it is dropped.
-struct Download(Bytes, Arc<AtomicU64>);
-
-/// A video takes at most half of the limit, so that one slow reader does not block all others.
-fn download_cost(payload: &[u8]) -> u64 {
-    (payload.len() as u64).min(DOWNLOADS_MAX / 2)
-}
-
-impl AsRef<[u8]> for Download {
-    fn as_ref(&self) -> &[u8] {
-        &self.0
-    }
-}
-
-impl Drop for Download {
-    fn drop(&mut self) {
-        self.1.fetch_sub(download_cost(&self.0), Ordering::Relaxed);
-    }
 }
 
 impl RemoteArchive {
@@ -88,7 +63,6 @@ impl RemoteArchive {
         let archive = Arc::new(Self {
             retentions: retentions.clone(),
             client: Client::new(address, key, ready.peers().clone()),
-            downloads: Arc::default(),
         });
         let (sender, fetches) = channel();
         let fetches = Arc::new(Mutex::new(fetches));
@@ -105,17 +79,31 @@ impl RemoteArchive {
             let Ok(fetch) = lock(fetches).recv() else {
                 return;
             };
-            let fetched = self
-                .progress(&fetch)
-                .and_then(|end| self.fetch(&fetch, end));
-            let fetched = fetched.unwrap_or_else(|why| {
-                why.log();
-                Fetched::failed(fetch.id)
-            });
+            let fetched = self.answer(&fetch);
             if fetched.progress == Progress::Behind {
                 std::thread::sleep(RETRY_INTERVAL);
             }
             inbox.send(Input::Fetched(Box::new(fetched)));
+        }
+    }
+
+    fn answer(&self, fetch: &Fetch) -> Fetched {
+        // A query can take until its timeout, so the sessions that wait for the server share one attempt.
+        let has_just_timed_out = self
+            .client
+            .outage()
+            .is_some_and(|outage| Instant::now() < outage.retry_at);
+        if !has_just_timed_out {
+            let fetched = self.progress(fetch).and_then(|end| self.fetch(fetch, end));
+            match fetched.inspect_err(Unavailable::log) {
+                Ok(fetched) => return fetched,
+                Err(Unavailable::Busy) => return Fetched::unreachable(fetch.id),
+                Err(Unavailable::Failed(_)) => {}
+            }
+        }
+        match self.client.outage() {
+            Some(outage) if outage.since.elapsed() < OUTAGE_MAX => Fetched::unreachable(fetch.id),
+            Some(_) | None => Fetched::failed(fetch.id),
         }
     }
 
@@ -201,15 +189,8 @@ impl FileReader for RemoteArchive {
     }
 
     fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable> {
-        if self.downloads.load(Ordering::Relaxed) >= DOWNLOADS_MAX {
-            return Err(Unavailable::Busy);
-        }
-        Ok(self.payload(channel, id)?.map(|message| {
-            let payload = message.record.entry.frame.payload;
-            self.downloads
-                .fetch_add(download_cost(&payload), Ordering::Relaxed);
-            Payload::Bytes(Bytes::from_owner(Download(payload, self.downloads.clone())))
-        }))
+        let message = self.payload(channel, id)?;
+        Ok(message.map(|message| Payload::Bytes(message.record.entry.frame.payload)))
     }
 
     fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable> {

@@ -123,21 +123,42 @@ fn a_server_reads_the_archive_of_its_peer(pair: &Pair) {
     assert_eq!(pages(&reader, GUEST, "family", "last=50"), [Value::Null; 0]);
     assert_eq!(ask(&archive, ADMIN, "POST -/archive").status, 403);
 
-    for number in 0..5 {
-        post(&reader, ALICE, "open.room", format!("text {number}"));
-    }
+    let ids =
+        [0, 1, 2, 3, 4].map(|number| post(&reader, ALICE, "open.room", format!("text {number}")));
+    until("the texts are archived", || {
+        pages(&archive, BOB, "open.room", "last=9").len() == 5
+    });
+    let port = format!("--port {}", archive.address().port());
+    let home = archive.home().clone();
     let _ = archive.stop();
     assert_eq!(
         ask(&reader, BOB, "GET family/messages?before=now").status,
         503
     );
     reader.wait_for_warning(&["--archive-server", "nobody listens"]);
-    // V4.3: a session gets the window and a gap notice.
+    // V4.3: a client that resumes waits for the archive server.
+    let mut resuming = reader.open();
+    let header = json!({"uid": "r", "channel": "open.room", "entries": "r3v9Qm2xTz8LwPa7", "sent": 0, "start": 1, "since": ids[0]});
+    resuming.send(header.to_string());
+    let _token = resuming.recv();
+    // A new client gets the window and a gap notice.
     let mut client = reader.open();
     let header = json!({"uid": "u", "channel": "open.room", "entries": "k3v9Qm2xTz8LwPa7", "sent": 0, "start": 1});
     client.send(header.to_string());
     let [_token, answer] = [client.recv(), client.recv()].map(Message::into_text);
     assert!(answer.unwrap().contains(r#""gap":true"#));
+    let _archive = sites[0]
+        .launch(OPTIONS)
+        .below(&[])
+        .line(&port)
+        .home(&home)
+        .start();
+    let [answer, first] =
+        [resuming.recv(), resuming.recv()].map(|frame| frame.into_text().unwrap());
+    assert!(
+        !answer.contains("gap") && first.ends_with("text 1"),
+        "{answer} {first}"
+    );
 }
 
 fn one_slow_download_does_not_block_the_archive_server(binary: &Binary) {

@@ -33,6 +33,17 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Limit on an answer: the largest `--max-message`, with room for the other fields.
 const ANSWER_MAX: usize = (1 << 30) + (1 << 20);
 
+/// Sessions wait this long for a server that does not answer (V4.3). Failures that are further apart are two outages.
+pub(super) const OUTAGE_MAX: Duration = Duration::from_secs(600);
+
+/// A time in which no query was answered.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Outage {
+    pub(super) since: Instant,
+    /// The end of a pause that is as long as the last query took.
+    pub(super) retry_at: Instant,
+}
+
 #[derive(Debug)]
 pub(super) struct Client {
     address: Address,
@@ -49,6 +60,7 @@ struct Pool {
     idle: Vec<Connection>,
     busy: usize,
     waiting: usize,
+    outage: Option<Outage>,
 }
 
 impl Client {
@@ -71,12 +83,23 @@ impl Client {
             body.len()
         );
         let request = [head.as_bytes(), &body].concat();
-        let deadline = Instant::now() + TIMEOUT;
+        let began = Instant::now();
+        let deadline = began + TIMEOUT;
         // The server may have closed an idle connection. A query changes nothing, so it can be repeated.
         let reused = idle.and_then(|it| exchange(it, &request, deadline).ok());
         let result = reused.map_or_else(|| exchange(self.dial(deadline)?, &request, deadline), Ok);
         let mut pool = lock(&self.pool);
         pool.busy -= 1;
+        let is_down = result
+            .as_ref()
+            .is_err_and(|why| !WRONG_SETUP.contains(&why.as_str()));
+        let ongoing = pool
+            .outage
+            .filter(|outage| began < outage.retry_at + OUTAGE_MAX);
+        pool.outage = is_down.then(|| Outage {
+            since: ongoing.map_or(began, |outage| outage.since),
+            retry_at: Instant::now() + began.elapsed(),
+        });
         self.returned.notify_one();
         let answer = result.and_then(|(connection, body)| {
             pool.idle.push(connection);
@@ -85,6 +108,10 @@ impl Client {
         });
         let address = &self.address;
         answer.map_err(|why| Unavailable::Failed(format!("--archive-server {address}: {why}")))
+    }
+
+    pub(super) fn outage(&self) -> Option<Outage> {
+        lock(&self.pool).outage
     }
 
     /// Waits for a turn. Returns a connection if one is open already.
@@ -136,6 +163,8 @@ fn exchange(
     Ok(((socket, tls), body))
 }
 
+/// The errors that waiting does not fix.
+const WRONG_SETUP: [&str; 3] = [OTHER_VERSION, REFUSED, NO_ARCHIVE];
 const OTHER_VERSION: &str = "it speaks another version of the protocol: upgrade both servers";
 const REFUSED: &str =
     "it refuses the request: give both servers the same peer key, and check their clocks";

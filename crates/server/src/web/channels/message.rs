@@ -6,7 +6,7 @@ use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Kind};
 
 use super::reading::unavailable;
-use super::responses::{Budget, SMALL};
+use super::responses::{Budget, SMALL, Setback};
 use super::{Channels, rejected};
 use crate::history::reading::Reading;
 use crate::history::shared::{Found, Payload, Unavailable};
@@ -27,8 +27,19 @@ impl Channels {
                 Response::text(405, "Read a message with GET, or delete it with DELETE.");
             return Err(response.with("Allow", "DELETE, GET, HEAD, OPTIONS"));
         }
+        self.responses
+            .in_turn(|| self.try_message(request, caller.clone(), id))
+    }
+
+    fn try_message(
+        &self,
+        request: &Request<'_, '_>,
+        caller: Caller,
+        id: EntryId,
+    ) -> Result<Response, Setback> {
+        let method = request.head.method();
         let reading = self.reading(request, caller)?;
-        match (reading.view.find(id).map_err(unavailable)?, method) {
+        let response = match (reading.view.find(id).map_err(unavailable)?, method) {
             (Found::Message(message), "DELETE") => {
                 let token = request.head.values("mles-token").next();
                 let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
@@ -46,7 +57,8 @@ impl Channels {
             }
             (Found::Gone { .. }, _) => Ok(gone()),
             (Found::Unknown, _) => Ok(unknown()),
-        }
+        };
+        Ok(response?)
     }
 }
 
@@ -64,17 +76,19 @@ impl Download {
         reading: &Reading<'_>,
         message: Archived,
         budget: &Budget,
-    ) -> Result<Option<Self>, Response> {
+    ) -> Result<Option<Self>, Setback> {
         let (id, frame) = (message.record.id(), message.record.entry.frame);
-        let in_memory = |bytes| budget.hold(bytes).map(Body::Bytes).map_err(unavailable);
         let length = frame.payload.len() as u64;
         let prefers_file = budget.limit.is_some() && length > SMALL;
         let body = match message.stub.zip(reading.view.archive.as_ref()) {
             None => match prefers_file.then(|| reading.stored_file(id)).flatten() {
                 Some(file) => Body::File { file, length },
-                None => in_memory(frame.payload)?,
+                None => Body::Bytes(budget.hold(frame.payload)?),
             },
             Some((stub, archive)) => {
+                // A local payload is sent from its file.
+                let in_memory = if reading.is_remote() { stub.size } else { 0 };
+                let room = budget.reserve(in_memory)?;
                 let payload = archive
                     .reader
                     .open_payload(&reading.caller.channel, id)
@@ -82,7 +96,7 @@ impl Download {
                 let length = stub.size;
                 match payload.filter(|_| !stub.is_expired) {
                     Some(Payload::File(file)) => Body::File { file, length },
-                    Some(Payload::Bytes(bytes)) => in_memory(bytes)?,
+                    Some(Payload::Bytes(bytes)) => Body::Bytes(room.attach(bytes)),
                     None => return Ok(None),
                 }
             }

@@ -14,7 +14,7 @@ use mles_sansio::{Kind, Record};
 use super::Channels;
 use super::query::{self, Before, PageQuery};
 use super::reading::unavailable;
-use super::responses::Counted;
+use super::responses::{Counted, Setback};
 use crate::history::shared::Position;
 use crate::web::message::{Body, Request, Response};
 use crate::web::outgoing::PIECE;
@@ -28,6 +28,16 @@ impl Channels {
         caller: Caller,
         query: &PageQuery,
     ) -> Result<Reply, Response> {
+        self.responses
+            .in_turn(|| self.try_page(request, caller.clone(), query))
+    }
+
+    fn try_page(
+        &self,
+        request: &Request<'_, '_>,
+        caller: Caller,
+        query: &PageQuery,
+    ) -> Result<Reply, Setback> {
         let reading = self.reading(request, caller)?;
         let before = match query.before {
             Before::Position(position) => position,
@@ -50,10 +60,7 @@ impl Channels {
             .view
             .page_within(wanted, self.responses.page_bytes());
         let mut selected = selected.map_err(unavailable)?;
-        let reservation = self
-            .responses
-            .reserve(selected.bytes)
-            .map_err(unavailable)?;
+        let reservation = self.responses.reserve(selected.bytes)?;
         reading
             .load(&mut selected, query.stubs)
             .map_err(unavailable)?;

@@ -2,9 +2,11 @@
 
 use mles_sansio::publish::Caller;
 
+use super::responses::BUSY;
 use super::{Channels, rejected};
 use crate::history::reading::{ReadError, Reading, Replay};
 use crate::history::shared::{History, Unavailable};
+use crate::observe::refusals::Cause;
 use crate::web::message::{Request, Response};
 
 impl Channels {
@@ -40,9 +42,13 @@ impl Channels {
 
 pub(super) fn unavailable(why: Unavailable) -> Response {
     why.log();
-    let text = match matches!(why, Unavailable::Busy) {
-        true => "The server is busy with other pages and downloads: try again later.",
-        false => "The server can't read its archive now: try again later.",
+    let (cause, text) = match why {
+        Unavailable::Busy => (Cause::ArchiveBusy, BUSY),
+        Unavailable::Failed(_) => (
+            Cause::ArchiveUnreadable,
+            "The server can't read its archive now: try again later.",
+        ),
     };
+    cause.count();
     Response::text(503, text).with("Retry-After", "5")
 }

@@ -25,12 +25,16 @@ impl Channels {
         caller: Caller,
         id: EntryId,
     ) -> Result<Response, Error> {
-        let reading = self.reading(request, caller)?;
-        let Found::Message(message) = reading.view.find(id).map_err(unavailable)? else {
-            return Err(GONE);
-        };
-        let kind = message.record.frame.kind;
-        let mut download = Download::of(&reading, *message, &self.responses)?.ok_or(GONE)?;
+        let found = self.responses.in_turn(|| {
+            let reading = self.reading(request, caller.clone())?;
+            let Found::Message(message) = reading.view.find(id).map_err(unavailable)? else {
+                return Ok(None);
+            };
+            let kind = message.record.frame.kind;
+            let download = Download::of(&reading, *message, &self.responses)?;
+            Ok(download.map(|download| (download, kind)))
+        });
+        let (mut download, kind) = found?.ok_or(GONE)?;
         if kind == Kind::Binary {
             let failed = |error: io::Error| unavailable(Unavailable::Failed(error.to_string()));
             remove_trailer(&mut download).map_err(failed)?;

@@ -10,7 +10,6 @@
 //! [`deliver`](Connections::deliver) asks `Outbound` which sessions have something to send. `Session::write` moves it from
 //! the frame log of the group to TLS and the socket.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -22,13 +21,16 @@ use crate::admission::refusals;
 use crate::batch::{Batch, EVENT_COST, READ_BUDGET};
 use crate::groups::{conn_id, slot};
 use crate::inbound::{Inbound, Phase};
-use crate::incoming::{IncomingBudget, Reservation};
+use crate::incoming::IncomingBudget;
 use crate::instruction::Instruction;
 use crate::outbound::{FollowUp, Outbound, SessionLimits, Step};
 use crate::reader::Reader;
 use crate::session::Session;
 use crate::tls_batch::TlsBatch;
 use crate::transport::{Socket, Transport};
+use arriving::Arriving;
+
+mod arriving;
 
 /// The sessions of one thread.
 #[derive(Debug)]
@@ -46,9 +48,7 @@ pub struct Connections<S> {
     queue: Vec<ConnId>,
     /// Those that had no turn to read in this iteration. They are first in the next one.
     delayed: Vec<ConnId>,
-    incoming: IncomingBudget,
-    /// The sessions that have an incomplete message.
-    reservations: BTreeMap<ConnId, Reservation>,
+    arriving: Arriving,
     tls_batch: TlsBatch,
     /// For reading. Its content is lost between two reads.
     buffer: Box<[u8]>,
@@ -111,8 +111,7 @@ impl<S: Socket> Connections<S> {
             read_budget: READ_BUDGET,
             queue: Vec::new(),
             delayed: Vec::new(),
-            incoming: IncomingBudget::new(limits.budget),
-            reservations: BTreeMap::new(),
+            arriving: Arriving::new(IncomingBudget::new(limits.budget)),
             tls_batch: TlsBatch::default(),
             buffer: vec![0; BUFFER].into(),
         }
@@ -126,7 +125,7 @@ impl<S: Socket> Connections<S> {
             self.read_budget = READ_BUDGET.min(bytes / 16);
             self.tls_batch.waiting_max = self.tls_batch.waiting_max.min(bytes / 8);
         }
-        self.incoming = incoming;
+        self.arriving.budget = incoming;
     }
 
     /// Sets the time in which a session has to read its backlog when the server stops (X1.5).
@@ -153,7 +152,8 @@ impl<S: Socket> Connections<S> {
         }
         match transport(conn) {
             Ok(transport) => {
-                let session = Session::new(conn, source, transport, opened.rest, opened.reader);
+                let mut session = Session::new(conn, source, transport, opened.rest, opened.reader);
+                session.is_bridge = matches!(role, Role::Bridged { .. });
                 self.sessions.insert(session);
                 self.outbound.open(conn);
                 self.enqueue(conn); // TLS or `rest` may have input.
@@ -293,7 +293,7 @@ impl<S: Socket> Connections<S> {
             }
             FollowUp::Closing(conn) => {
                 self.change(conn, Inbound::begin_close);
-                self.reservations.remove(&conn);
+                self.arriving.forget(conn);
             }
         }
     }
@@ -309,7 +309,7 @@ impl<S: Socket> Connections<S> {
         }
     }
 
-    /// Ends sessions that did not close in time. Returns the next deadline.
+    /// Ends sessions that did not close in time, and queues those that wait for memory. Returns the next deadline.
     pub fn end_lingering(&mut self, now: Instant) -> Option<Instant> {
         while let Some(conn) = self.outbound.overdue(now) {
             self.change(conn, |inbound| {
@@ -317,7 +317,12 @@ impl<S: Socket> Connections<S> {
                 true
             });
         }
-        self.outbound.next_deadline()
+        let next_request = self.ask_for_room(now);
+        self.outbound
+            .next_deadline()
+            .into_iter()
+            .chain(next_request)
+            .min()
     }
 
     /// Number of sessions.
@@ -365,7 +370,7 @@ impl<S: Socket> Connections<S> {
             session.forget_unsent(&mut self.tls_batch);
             self.sessions.remove(slot(conn));
             self.outbound.remove(conn);
-            self.reservations.remove(&conn);
+            self.arriving.forget(conn);
         }
     }
 
@@ -373,7 +378,8 @@ impl<S: Socket> Connections<S> {
         let Some(session) = find(&mut self.sessions, conn) else {
             return;
         };
-        let read = session.read(&mut self.buffer, &mut self.batch.events);
+        let limit = self.arriving.read_limit(conn);
+        let read = session.read(&mut self.buffer, limit, &mut self.batch.events);
         let heard = session.inbound.was_heard(&read.seen) && !read.is_lost;
         // A header is small, and must not be evicted: the node may not know its session yet.
         let is_header = session.inbound.phase() == Phase::First;
@@ -392,28 +398,13 @@ impl<S: Socket> Connections<S> {
         if read.is_lost {
             self.lost(conn);
         }
+        if buffered == 0 || read.seen.message {
+            self.arriving.forget(conn);
+        }
         if buffered > 0 {
-            self.reserve(conn, buffered, read.seen.message);
-        } else {
-            self.reservations.remove(&conn);
+            self.reserve(conn);
         }
         self.batch.add(conn, &read.seen, heard);
-    }
-
-    /// Counts the incomplete message of a session (M4.6). Sessions that this evicts may belong to other threads; their
-    /// messages are freed when the node closes them.
-    fn reserve(&mut self, conn: ConnId, bytes: usize, is_new: bool) {
-        let reservation = self.reservations.entry(conn);
-        let reservation = reservation.or_insert_with(|| self.incoming.for_session(conn));
-        let events = reservation.resize(bytes, is_new);
-        if reservation.check().is_err() {
-            self.reservations.remove(&conn);
-            self.change(conn, |inbound| {
-                inbound.drop_incomplete_message();
-                false
-            });
-        }
-        events.into_iter().for_each(|event| self.report(event));
     }
 
     /// Writes the outbox of a session until it is empty or the socket is full.

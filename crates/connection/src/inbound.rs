@@ -7,6 +7,8 @@ use mles_common::websocket::{ControlPayload, Incoming, Reader};
 use mles_sansio::control::Pace;
 use mles_sansio::{ConnId, Ending, Event, HEADER_MAX};
 
+use crate::incoming::turns::{Arrival, SMALL_MESSAGE};
+
 /// The reading side of a session.
 #[derive(Debug)]
 pub struct Inbound {
@@ -30,6 +32,8 @@ pub struct Inbound {
     pace: Pace,
     /// `rest` begins with a message that the pace does not permit yet.
     has_held_message: bool,
+    /// The incomplete message waits for memory (M4.6).
+    pub(crate) lacks_room: bool,
 }
 
 /// What a session reads.
@@ -82,6 +86,7 @@ impl Inbound {
             is_throttled: false,
             pace: Pace::Free,
             has_held_message: false,
+            lacks_room: false,
         }
     }
 
@@ -241,7 +246,8 @@ impl Inbound {
 
     /// Whether input has to stay in the socket. A closing session always reads, to find the close frame.
     pub(crate) fn is_throttled(&self) -> bool {
-        (self.is_throttled || self.has_held_message) && self.phase != Phase::Closing
+        (self.is_throttled || self.has_held_message || self.lacks_room)
+            && self.phase != Phase::Closing
     }
 
     /// The node closes the session. Its incomplete message is freed. Returns whether this is new.
@@ -274,6 +280,18 @@ impl Inbound {
     /// Bytes of the incomplete message.
     pub fn buffered(&self) -> usize {
         self.reader.buffered()
+    }
+
+    /// The incomplete message, if it is known to be large.
+    pub(crate) fn large_arrival(&self) -> Option<Arrival> {
+        let arrival = Arrival {
+            received: self.reader.received(),
+            length: self.reader.announced(),
+            most: self.reader.max_message(),
+            is_paused: self.is_throttled,
+        };
+        let is_large = arrival.length.unwrap_or(arrival.received) > SMALL_MESSAGE;
+        is_large.then_some(arrival)
     }
 
     /// Whether the close handshake is complete after this end's close frame is sent. After a fault, the close frame of

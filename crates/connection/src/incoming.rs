@@ -1,16 +1,23 @@
 //! One memory budget for all messages that are arriving, over WebSockets and over HTTP (M4.6, Q3.1).
 //!
-//! The I/O threads and the threads of uploads share it. Each message has a [`Reservation`]. If the reservations exceed
-//! the budget, the slowest incomplete message is evicted, whichever thread reads it.
+//! The I/O threads and the threads of uploads share it. Each message has a [`Reservation`]. A large message waits until
+//! it has room, and is evicted only if its sender stalls while others wait.
+//!
+//! Small messages never wait, and the server has read the start of a large one before it knows the length. These bytes
+//! have a separate limit, above which the slowest message is evicted, whichever thread reads it.
 
 use std::collections::BTreeMap;
 use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Mutex};
+use std::time::Instant;
 
 use mles_common::io::thread::lock;
 use mles_sansio::{ConnId, Event, Fault};
 
 use crate::reassembly::ReassemblyBudget;
+use turns::{Arrival, Turns};
+
+pub(crate) mod turns;
 
 /// The budget. Clones share it.
 #[derive(Clone, Debug)]
@@ -18,6 +25,8 @@ pub struct IncomingBudget(Arc<Mutex<Ledger>>);
 
 #[derive(Debug)]
 struct Ledger {
+    turns: Turns,
+    /// The bytes for which `turns` has given no room.
     sizes: ReassemblyBudget,
     /// The reservations that have not been evicted, by ticket.
     owners: BTreeMap<ConnId, Owner>,
@@ -44,13 +53,15 @@ enum Owner {
 pub struct Reservation {
     budget: IncomingBudget,
     ticket: ConnId,
+    /// The room that was left at the last request, in bytes. `None` while the message has to wait.
+    spare: Option<usize>,
 }
 
 /// Why an upload has lost its reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Evicted {
-    /// It was the slowest message when the budget was exceeded.
+    /// It was too slow, and other messages needed its room.
     NoRoom,
     /// The server shuts down.
     ShuttingDown,
@@ -61,6 +72,7 @@ impl IncomingBudget {
     #[must_use]
     pub fn new(limit: usize) -> Self {
         Self(Arc::new(Mutex::new(Ledger {
+            turns: Turns::new(limit),
             sizes: ReassemblyBudget::new(limit),
             owners: BTreeMap::new(),
             last_ticket: 0,
@@ -74,12 +86,17 @@ impl IncomingBudget {
         self
     }
 
+    pub(crate) fn with_small_messages(self, bytes: usize) -> Self {
+        lock(&self.0).sizes.limit = bytes;
+        self
+    }
+
     pub(crate) fn outboxes(&self) -> Option<usize> {
         lock(&self.0).outboxes
     }
 
     pub(crate) fn set_limit(&self, bytes: usize) {
-        lock(&self.0).sizes.limit = bytes;
+        lock(&self.0).turns.set_limit(bytes);
     }
 
     /// An empty reservation for an upload. An eviction shuts down the reading side of `socket`, so that the upload's
@@ -118,25 +135,58 @@ impl IncomingBudget {
             ledger.owners.insert(ticket, owner);
         }
         let budget = self.clone();
-        Reservation { budget, ticket }
+        Reservation {
+            budget,
+            ticket,
+            spare: Some(0),
+        }
     }
 }
 
 impl Reservation {
-    /// Sets the size of the message. `is_new` says that it is not the message of the last call. Returns an event for
-    /// each session that was evicted; the node must get these events, and then closes the sessions.
+    /// Sets the size of a message that does not wait. `is_new` says that it is not the message of the last call. Returns
+    /// an event for each session that was evicted; the node must get these events, and then closes the sessions.
     #[must_use]
     pub fn resize(&self, bytes: usize, is_new: bool) -> Vec<Event> {
         let mut ledger = lock(&self.budget.0);
-        let mut events = Vec::new();
-        for ticket in ledger.sizes.set_size(self.ticket, bytes, is_new) {
-            match ledger.owners.remove(&ticket) {
-                Some(Owner::Session(conn)) => events.push(no_room(conn)),
-                Some(Owner::Upload(socket)) => stop_reading(&socket),
-                Some(Owner::PolledUpload(_) | Owner::CompleteUpload) | None => {}
-            }
+        let evicted = ledger.sizes.set_size(self.ticket, bytes, is_new);
+        ledger.evict(evicted)
+    }
+
+    /// Reports the progress of a large message, and asks for more room if it needs any. The result is that of
+    /// [`resize`](Self::resize). Only for the other crates of Mles, like the next two.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ask(&mut self, arrival: Arrival) -> Vec<Event> {
+        let ticket = self.ticket;
+        let mut ledger = lock(&self.budget.0);
+        let Some(owner) = ledger.owners.get(&ticket) else {
+            return Vec::new();
+        };
+        // An upload reads little beyond its room, and `--filelimit` bounds the number of uploads.
+        let counts_excess = matches!(owner, Owner::Session(_));
+        let mut evicted = ledger.turns.update(Instant::now(), ticket, arrival);
+        let room = ledger.turns.room(ticket);
+        if counts_excess {
+            let excess = arrival.received.saturating_sub(room);
+            evicted.extend(ledger.sizes.set_size(ticket, excess, false));
         }
-        events
+        self.spare =
+            (!ledger.turns.is_waiting(ticket)).then(|| room.saturating_sub(arrival.received));
+        ledger.evict(evicted)
+    }
+
+    /// The bytes that may be read after the last [`ask`](Self::ask). `None` if the message has to wait.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn spare(&self) -> Option<usize> {
+        self.spare
+    }
+
+    /// Sets the size of a complete large message.
+    #[doc(hidden)]
+    pub fn hold(&self, bytes: usize) {
+        lock(&self.budget.0).turns.hold(self.ticket, bytes);
     }
 
     /// Checks that the reservation still exists.
@@ -164,11 +214,25 @@ impl Drop for Reservation {
     fn drop(&mut self) {
         let mut ledger = lock(&self.budget.0);
         ledger.sizes.forget(self.ticket);
+        ledger.turns.remove(self.ticket);
         ledger.owners.remove(&self.ticket);
     }
 }
 
 impl Ledger {
+    fn evict(&mut self, tickets: Vec<ConnId>) -> Vec<Event> {
+        let mut events = Vec::new();
+        for ticket in tickets {
+            self.turns.remove(ticket);
+            match self.owners.remove(&ticket) {
+                Some(Owner::Session(conn)) => events.push(no_room(conn)),
+                Some(Owner::Upload(socket)) => stop_reading(&socket),
+                Some(Owner::PolledUpload(_) | Owner::CompleteUpload) | None => {}
+            }
+        }
+        events
+    }
+
     fn check(&self, ticket: ConnId) -> Result<(), Evicted> {
         match (self.owners.contains_key(&ticket), self.is_closed) {
             (true, _) => Ok(()),

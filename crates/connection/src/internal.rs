@@ -4,6 +4,7 @@ use std::net::TcpStream;
 use std::sync::Arc;
 
 use crate::http::{Head, Health};
+pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use crate::incoming::{IncomingBudget, Reservation};
 
 /// Lets `wants` choose the requests that go to the web server under
@@ -29,13 +30,24 @@ pub fn write_sent(sent: Option<mles_sansio::Sent>, out: &mut String) {
 }
 
 /// The budget of a server with a memory limit. Each thread that shares it gets `outboxes` bytes for its outboxes, and
-/// about a quarter of that for its other buffers.
+/// about a quarter of that for its other buffers. Small messages get a quarter of `incoming` on top.
 #[must_use]
 pub fn limited_budget(incoming: usize, outboxes: usize) -> IncomingBudget {
-    IncomingBudget::new(incoming).with_outboxes(outboxes)
+    IncomingBudget::new(incoming)
+        .with_outboxes(outboxes)
+        .with_small_messages((incoming / 4).max(SMALL_MESSAGES_MIN))
 }
 
-/// Changes the size of the budget. It takes effect when the next message grows.
+/// The budget of a server without a memory limit.
+#[must_use]
+pub fn default_budget(incoming: usize) -> IncomingBudget {
+    IncomingBudget::new(incoming).with_small_messages(incoming.max(SMALL_MESSAGES_MIN))
+}
+
+/// Enough for the first bytes of about a hundred sessions that wait.
+const SMALL_MESSAGES_MIN: usize = 2 << 20;
+
+/// Limits the room for large messages, up to its original size. It takes effect when the next message grows.
 pub fn resize_budget(budget: &IncomingBudget, bytes: usize) {
     budget.set_limit(bytes);
 }

@@ -21,6 +21,8 @@ pub(crate) struct Session<S> {
     pub(crate) denial: Option<Denial>,
     /// It is being closed because the server shuts down.
     pub(crate) is_shutting_down: bool,
+    /// This server is a client of the other end.
+    pub(crate) is_bridge: bool,
     pub(crate) transport: Transport<S>,
     pub(crate) inbound: Inbound,
     /// If the client reads over plain HTTP.
@@ -64,6 +66,7 @@ impl<S: Socket> Session<S> {
             client: (!is_dialed).then_some(source),
             denial: None,
             is_shutting_down: false,
+            is_bridge: false,
             inbound,
             reader,
             transport,
@@ -75,8 +78,13 @@ impl<S: Socket> Session<S> {
         }
     }
 
-    /// Processes what has arrived, up to the share of the session.
-    pub(crate) fn read(&mut self, buffer: &mut [u8], events: &mut Vec<Event>) -> ReadOutcome {
+    /// Processes what has arrived, up to the share of the session or `limit` bytes.
+    pub(crate) fn read(
+        &mut self,
+        buffer: &mut [u8],
+        limit: usize,
+        events: &mut Vec<Event>,
+    ) -> ReadOutcome {
         let before = events.len();
         let mut outcome = ReadOutcome::default();
         let seen = &mut outcome.seen;
@@ -100,10 +108,11 @@ impl<S: Socket> Session<S> {
                 true => SHARE,
                 false => SHARE / 4,
             };
-            if bytes + count * EVENT_COST >= share {
+            if bytes + count * EVENT_COST >= share.min(limit) {
                 outcome.has_more = true;
                 break;
             }
+            let room = room.min(limit - bytes);
             match self.transport.read(&mut buffer[..room]) {
                 Ok(count @ 1..) => {
                     bytes += count.max(self.transport.take_new_bytes());

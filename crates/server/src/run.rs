@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Acceptor;
 use mles_connection::incoming::IncomingBudget;
+use mles_connection::internal::default_budget;
 use mles_connection::pending::AcceptConfig;
 use mles_sansio::{Input, Now, control, history, silence};
 
@@ -109,7 +110,7 @@ impl Server {
         let threads = ready.config.io_threads().into();
         let incoming = match settings.budgets {
             Some(budgets) => budgets.connections(),
-            None => IncomingBudget::new(session_budget(&ready.config).saturating_mul(threads)),
+            None => default_budget(session_budget(&ready.config).saturating_mul(threads)),
         };
         Ok(Self {
             signals: None,
@@ -180,8 +181,10 @@ impl Server {
             enable_features(&mut ready.node, &settings, keys.as_mut());
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
-        if let Some((writer, budgets)) = history.writer.as_ref().zip(settings.budgets) {
-            writer.queue.limit_memory(budgets, incoming.clone());
+        if let Some(writer) = &history.writer {
+            writer
+                .queue
+                .limit_memory(settings.budgets, incoming.clone());
         }
         let http_senders = Arc::<HttpSenders>::default();
         if let Some(web) = &web {

@@ -148,6 +148,33 @@ impl Reader {
         self.message.capacity()
     }
 
+    /// The bytes of the current message that have arrived. Only for the other crates of Mles, like the next two.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn received(&self) -> usize {
+        self.message.len()
+    }
+
+    /// The length of the current message, once its last frame has begun.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn announced(&self) -> Option<usize> {
+        let Phase::Payload(payload) = self.phase else {
+            return None;
+        };
+        let is_last = matches!(payload.content, Content::Data { last: true, .. });
+        let rest = usize::try_from(payload.remaining)
+            .ok()
+            .filter(|_| is_last)?;
+        rest.checked_add(self.message.len())
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn max_message(&self) -> usize {
+        self.max_message
+    }
+
     /// Reads the first complete item and returns the number of bytes used. Without an item, all input is used. Payloads
     /// are unmasked in place. Call it until the input is used up.
     ///
@@ -300,7 +327,7 @@ impl Reader {
         if len > self.message.capacity() {
             let doubled = (self.message.capacity() * 2).max(FIRST_CAPACITY).max(len);
             let end = to_come.and_then(|n| usize::try_from(n).ok()?.checked_add(len));
-            // The capacity counts in a budget that may have room for only two of the largest messages (M4.6).
+            // The budget may have room for only two of the largest messages (M4.6).
             let capacity = doubled.min(end.unwrap_or(self.max_message.max(len)));
             self.message.reserve_exact(capacity - self.message.len());
         }

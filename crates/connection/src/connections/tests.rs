@@ -220,6 +220,36 @@ fn evicts_an_incomplete_message() {
     }
 }
 
+/// M4.6
+#[test]
+fn a_large_message_waits_for_room_with_signs_of_life() {
+    const LENGTH: usize = 1 << 20;
+    let mut thread = Thread::new();
+    let budget = IncomingBudget::new(LENGTH);
+    thread.connections.share_budget(budget.clone());
+    let other_message = budget.for_session(ConnId(u64::MAX));
+    other_message.hold(LENGTH);
+    let (conn, mut client) = thread.member();
+    client.send(&frame(BINARY, &vec![7; LENGTH]));
+    assert!(
+        thread
+            .events()
+            .iter()
+            .all(|event| *event == Event::Heard { conn })
+    );
+    thread.member().1.send(&frame(TEXT, b"small"));
+    assert!(thread.events().iter().any(is_frame));
+    while thread.events() != [Event::Heard { conn }] {
+        let now = Instant::now();
+        std::thread::sleep(thread.connections.end_lingering(now).unwrap() - now);
+    }
+    thread.connections.deliver();
+    assert_eq!(client.receive(), [0x89, 0], "a ping");
+    drop(other_message);
+    assert!(thread.events().iter().any(is_frame));
+    assert_eq!(thread.connections.end_lingering(Instant::now()), None);
+}
+
 #[test]
 fn a_full_socket_continues_when_it_has_room() {
     const LENGTH: usize = 1 << 20;

@@ -37,7 +37,8 @@ pub(crate) const MISSED_MAX: usize = 65_536;
 pub(crate) struct Backlog {
     pub(crate) scale: Scale,
     /// With `--memory`, these replace the limits above.
-    pub(crate) memory: Option<(Budgets, IncomingBudget)>,
+    pub(crate) memory: Option<Budgets>,
+    pub(crate) incoming: Option<IncomingBudget>,
     lines: BTreeMap<Name, Line>,
     /// The channel that had the last turn.
     served: Option<Name>,
@@ -151,7 +152,7 @@ impl Backlog {
         let (is_working, is_quiet) = (!self.has_failed(now), queued + cost <= self.scale.of(QUIET));
         match &self.memory {
             // A link may send several MiB before it is paused, which would overflow a small backlog.
-            Some((budgets, _)) if is_working => {
+            Some(budgets) if is_working => {
                 let under_way = self.full().max(budgets.incoming(0) as u64);
                 self.full() + under_way * if is_local || is_quiet { 2 } else { 1 }
             }
@@ -163,18 +164,22 @@ impl Backlog {
 
     /// The cost at which all senders are paused.
     pub(crate) fn full(&self) -> u64 {
-        self.memory
-            .as_ref()
-            .map_or(self.scale.of(FULL), |(budgets, _)| budgets.backlog())
+        self.memory.map_or(self.scale.of(FULL), Budgets::backlog)
     }
 
-    /// A pause takes effect only after a sender's message. Under a memory limit, a large message that would find no
-    /// room here is therefore refused while it arrives, so that its sender tries again (M4.6).
+    /// A pause takes effect only after a sender's message. A large message that would find no room here therefore waits
+    /// while it arrives (M4.6).
     pub(crate) fn limit_arrivals(&self, now: Instant) {
-        if let Some((budgets, incoming)) = &self.memory {
-            let waiting = if self.has_failed(now) { 0 } else { self.cost };
-            resize_budget(incoming, budgets.incoming(waiting));
-        }
+        let Some(incoming) = &self.incoming else {
+            return;
+        };
+        let waiting = if self.has_failed(now) { 0 } else { self.cost };
+        let room = match self.memory {
+            Some(budgets) => budgets.incoming(waiting),
+            None if waiting < FULL / 4 => usize::MAX,
+            None => LOCAL_LIMIT.saturating_sub(waiting) as usize,
+        };
+        resize_budget(incoming, room);
     }
 
     /// Puts a waiter behind the messages of a channel. Returns it if the channel has none. It is dropped if the

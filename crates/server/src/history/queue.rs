@@ -78,9 +78,11 @@ impl Queue {
         }
     }
 
-    /// Applies `--memory`.
-    pub(crate) fn limit_memory(&self, budgets: Budgets, incoming: IncomingBudget) {
-        lock(&self.state).backlog.memory = Some((budgets, incoming));
+    /// Applies `--memory`, and lets the backlog hold up arriving messages.
+    pub(crate) fn limit_memory(&self, budgets: Option<Budgets>, incoming: IncomingBudget) {
+        let backlog = &mut lock(&self.state).backlog;
+        backlog.memory = budgets;
+        backlog.incoming = Some(incoming);
     }
 
     /// Queues a batch for the writer. `own` is the node's id. Returns since when the oldest entry waits.

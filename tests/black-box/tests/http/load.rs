@@ -9,7 +9,8 @@ use super::{Lines, ask, payloads, publish, response, try_ask};
 suite! {
     followers_are_small,
     a_follower_that_reads_nothing_delays_nobody,
-    slow_uploads_share_a_budget,
+    simultaneous_large_messages_all_arrive,
+    a_stalled_upload_loses_its_place,
     uploads_and_sessions_share_one_budget,
     answered_uploads_leave_no_memory_behind,
     a_killed_server_has_what_it_has_confirmed,
@@ -53,28 +54,71 @@ fn a_follower_that_reads_nothing_delays_nobody(binary: &Binary) {
     stuck.assert_cut_off();
 }
 
-/// Q3.1
-fn slow_uploads_share_a_budget(binary: &Binary) {
-    let server = Server::start(binary, "--max-message 100KiB");
+/// Q3.1, M4.6: two messages have room.
+fn simultaneous_large_messages_all_arrive(binary: &Binary) {
+    const LENGTH: usize = 2 << 20;
+    let server = Server::start(binary, "--memory 96MiB --threads 1");
+    let body = vec![0xff; LENGTH];
+    let head = |framing| format!("PUT /mles/c HTTP/1.1\r\nHost: h\r\n{framing}\r\n");
+    let plain = head(format!("Content-Length: {LENGTH}\r\n"));
+    let chunked = head(format!("Transfer-Encoding: chunked\r\n\r\n{LENGTH:x}"));
+    let requests = [
+        [plain.as_bytes(), &body].concat(),
+        [chunked.as_bytes(), &body, b"\r\n0\r\n\r\n"].concat(),
+    ];
+    let frame = [
+        &[0x82, 0xff][..],
+        &(LENGTH as u64).to_be_bytes(),
+        &[0; 4],
+        &body,
+    ]
+    .concat();
+    let mut members =
+        Vec::from_iter((0..8).map(|number| server.join("camera", &format!("c{number}"))));
+    let start = &std::sync::Barrier::new(16);
+    std::thread::scope(|scope| {
+        for (member, request) in members.iter_mut().zip(requests.iter().cycle()) {
+            let mut upload = server.tls();
+            scope.spawn(move || {
+                start.wait();
+                upload.write_all(request).unwrap();
+                assert!(response(&mut upload).unwrap().status < 300);
+            });
+            scope.spawn(|| {
+                start.wait();
+                member.send_bytes(&frame);
+            });
+        }
+    });
+    server.wait_for_number("messages", 16, "all have arrived");
+}
+
+/// Q3.1: four messages have room.
+fn a_stalled_upload_loses_its_place(binary: &Binary) {
+    let server = Server::start(
+        binary,
+        "--max-message 100KiB --threads 2 --metrics 127.0.0.1:0",
+    );
     let head = "PUT /mles/c HTTP/1.1\r\nHost: h\r\nContent-Length: 100000\r\n\r\n";
     let (sender, answers) = std::sync::mpsc::channel();
-    for _ in 0..40 {
+    for _ in 0..5 {
         let (mut upload, sender) = (server.tls(), sender.clone());
         write!(upload, "{head}{}", "x".repeat(99_999)).unwrap();
         std::thread::spawn(move || drop(sender.send(response(&mut upload))));
     }
-    for answer in answers.iter().take(30) {
-        let answer = answer.unwrap();
-        assert_eq!(
-            (answer.status, answer.field("Retry-After")),
-            (503, Some("10"))
-        );
-    }
     publish(&server, "/mles/c", "small");
+    let answer = answers.recv().unwrap().unwrap();
+    assert_eq!(
+        (answer.status, answer.field("Retry-After")),
+        (503, Some("10"))
+    );
     assert_eq!(payloads(&server, "/mles/c/messages"), ["small"]);
+    let metrics = server.ask_metrics("GET /metrics");
+    assert!(metrics.text().contains(r#"{reason="stalled_upload"} 1"#));
+    assert!(metrics.text().contains(r#"{reason="max_sessions"} 0"#));
 }
 
-/// Q3.1, M4.6: four messages have room. Of four unfinished uploads and one unfinished message of a session, the slowest
+/// Q3.1, M4.6: four messages have room. Of four unfinished uploads and one unfinished message of a session, one
 /// is evicted.
 fn uploads_and_sessions_share_one_budget(binary: &Binary) {
     let server = Server::start(binary, "--max-message 1MiB --threads 2");
@@ -83,19 +127,26 @@ fn uploads_and_sessions_share_one_budget(binary: &Binary) {
     let head = "PUT /mles/c HTTP/1.1\r\nHost: h\r\nContent-Length: 1048576\r\n\r\n";
     for _ in 0..4 {
         let (mut upload, sender) = (server.tls(), sender.clone());
-        upload
-            .write_all(&[head.as_bytes(), &most].concat())
-            .unwrap();
-        std::thread::spawn(move || sender.send(response(&mut upload).ok().map(|it| it.status)));
+        let request = [head.as_bytes(), &most].concat();
+        std::thread::spawn(move || {
+            let answer = upload
+                .write_all(&request)
+                .ok()
+                .and_then(|()| response(&mut upload).ok());
+            sender.send(answer.map(|answer| answer.status))
+        });
     }
     let mut alice = server.join("alice", "c");
     let frame_head = [&[0x82, 0xff][..], &(1_u64 << 20).to_be_bytes(), &[0; 4]].concat();
     alice.send_bytes(&[frame_head, most].concat());
     std::thread::spawn(move || {
-        let Ok(Message::Close(close)) = alice.try_next_frame() else {
-            return sender.send(None);
-        };
-        sender.send(close.map(|it| it.code.into()))
+        loop {
+            match alice.try_next_frame() {
+                Ok(Message::Ping(_)) => {}
+                Ok(Message::Close(close)) => return sender.send(close.map(|it| it.code.into())),
+                Ok(_) | Err(_) => return sender.send(None),
+            }
+        }
     });
     let refusal = refusals.recv().unwrap();
     assert!(matches!(refusal, Some(503 | 4004)), "{refusal:?}");

@@ -3,7 +3,11 @@ use std::time::Instant;
 use crate::Node;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
 
+use mles_connection::incoming::IncomingBudget;
+use mles_connection::internal::Arrival;
+
 use super::{Batch, Queue, Stored};
+use crate::memory::Budgets;
 
 fn stored(number: u64, bytes: usize) -> Stored {
     let entry = Entry {
@@ -110,21 +114,36 @@ fn take(queue: &Queue) -> super::Waiting {
 
 /// M4.6, V4.7
 #[test]
-fn under_a_memory_limit_an_overfull_backlog_refuses_only_large_messages() {
-    const MESSAGE: usize = 4 << 20;
-    let budgets = crate::memory::Budgets {
+fn an_overfull_backlog_holds_up_only_large_messages() {
+    let budgets = Budgets {
         is_cramped: false,
         share: MESSAGE as u64,
     };
-    let (queue, incoming) = (Queue::default(), budgets.connections());
+    overfill_backlog(Some(budgets), &budgets.connections(), 3);
+    overfill_backlog(None, &IncomingBudget::new(16 * MESSAGE), 15);
+}
+
+const MESSAGE: usize = 4 << 20;
+
+fn overfill_backlog(budgets: Option<Budgets>, incoming: &IncomingBudget, messages: u64) {
+    let queue = Queue::default();
     queue.limit_memory(budgets, incoming.clone());
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let admits = |bytes| {
         let socket = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
-        let upload = incoming.for_upload(socket.into());
-        upload.resize(bytes, true).is_empty() && upload.check().is_ok()
+        let mut upload = incoming.for_upload(socket.into());
+        let arrival = Arrival {
+            received: 1,
+            length: Some(bytes),
+            most: MESSAGE,
+            is_paused: false,
+        };
+        assert!(upload.ask(arrival).is_empty() && upload.check().is_ok());
+        upload.spare().is_some()
     };
-    let kept = (1..=3).map(|number| stored(number, MESSAGE)).collect();
+    let kept = (1..=messages)
+        .map(|number| stored(number, MESSAGE))
+        .collect();
     queue.put(
         &mut Batch {
             kept,

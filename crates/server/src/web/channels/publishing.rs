@@ -72,12 +72,10 @@ impl Channels {
             return Err(Response::text(400, EMPTY).into());
         }
         let mut content = {
-            let _turn = self
-                .uploads
-                .turn_to_parse(&reservation, body.len(), &self.inbox);
+            let _turn = self.uploads.turn_to_parse(&reservation, body.len());
             let draft = Draft::new(body, caller.name.as_deref(), self.max_message);
             let content = form.compose(head, draft)?;
-            uploads::count(&reservation, content.frame.payload.len(), &self.inbox);
+            uploads::count(&reservation, content.frame.payload.len());
             content
         };
         let Content { frame, warnings } = &mut content;
@@ -118,11 +116,14 @@ impl Channels {
         if caller.channel.is_empty() {
             // The key cannot be checked yet, so the client gets little room and no extra time.
             let mut json = (&mut request.body).take(JSON_MAX as u64 + 1);
-            return self.uploads.read(&mut json, accepted, &self.inbox);
+            return self
+                .uploads
+                .read(&mut json, head.content_length(), accepted, &self.inbox);
         }
         self.admit(request, caller, head.content_length())?;
         let _patience = Patience::for_body(head, &accepted.stream);
-        self.uploads.read(request.body, accepted, &self.inbox)
+        self.uploads
+            .read(request.body, head.content_length(), accepted, &self.inbox)
     }
 
     /// Checks the key, and waits until the archive has room for a message of this length.

@@ -10,11 +10,14 @@ use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
-use mles_connection::internal::polled_upload;
+use mles_connection::internal::{ASK_INTERVAL, Arrival, SMALL_MESSAGE, polled_upload};
+use rustix::event::{PollFd, PollFlags};
 
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
 use crate::inbox::Inbox;
+use crate::observe::refusals::Cause;
+use crate::web::connection::wait;
 use crate::web::message::{Response, from_bytes};
 
 /// The limits on the bodies that are arriving.
@@ -47,10 +50,9 @@ impl Uploads {
         &self,
         reservation: &Reservation,
         length: usize,
-        inbox: &Inbox,
     ) -> Option<MutexGuard<'_, ()>> {
         let turn = (length as u64 > SMALL).then(|| lock(&self.parser))?;
-        count(reservation, length + length.min(JSON_MAX), inbox);
+        count(reservation, length + length.min(JSON_MAX));
         Some(turn)
     }
 
@@ -68,16 +70,18 @@ impl Uploads {
         Err(Response::text(413, &sentence))
     }
 
-    /// Reads a body to its end. Memory grows with what arrives, not with what is announced. The body counts against the
-    /// budget until the caller drops the reservation.
+    /// Reads a body to its end, and waits whenever the budget has no room. Memory grows with what arrives, not with the
+    /// announced `length`. The body counts against the budget until the caller drops the reservation.
     pub(super) fn read(
         &self,
         body: &mut dyn Read,
+        length: Option<u64>,
         client: &Accepted,
         inbox: &Inbox,
     ) -> Result<(Vec<u8>, Reservation), Response> {
-        let reservation = polled_upload(&self.budget, client.stream.clone());
-        let read = self.read_within(&reservation, body, &client.stream, inbox);
+        let mut reservation = polled_upload(&self.budget, client.stream.clone());
+        let read = self.read_within(&mut reservation, body, length, &client.stream, inbox);
+        count(&reservation, read.as_ref().map_or(0, Vec::len));
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.
         reservation.complete().map_err(evicted)?;
         Ok((read?, reservation))
@@ -85,33 +89,67 @@ impl Uploads {
 
     fn read_within(
         &self,
-        reservation: &Reservation,
+        reservation: &mut Reservation,
         body: &mut dyn Read,
+        length: Option<u64>,
         socket: &TcpStream,
         inbox: &Inbox,
     ) -> Result<Vec<u8>, Response> {
         let mut bytes = Vec::new();
-        let mut read = |body: &mut dyn Read, piece| {
-            reservation.check().map_err(evicted)?;
-            let has_ended = read_piece(body, &mut bytes, piece)?;
-            self.check_length(bytes.len() as u64)?;
-            count(reservation, bytes.len(), inbox);
-            Ok::<_, Response>(has_ended)
-        };
-        if !read(body, SMALL + 1)? {
-            let patience = Patience::new(socket, POLL_INTERVAL);
-            let timeout = patience
-                .as_ref()
-                .and_then(|patience| patience.before)
-                .unwrap_or_default();
+        reservation.check().map_err(|_| incomplete())?;
+        let mut has_ended = read_piece(body, &mut bytes, SMALL + 1)?;
+        self.check_length(bytes.len() as u64)?;
+        if has_ended {
+            return Ok(bytes);
+        }
+        let patience = Patience::new(socket, POLL_INTERVAL);
+        let timeout = patience
+            .as_ref()
+            .and_then(|patience| patience.before)
+            .unwrap_or_default();
+        while !has_ended {
+            let arrival = Arrival {
+                received: bytes.len(),
+                length: length.map(|length| length as usize),
+                most: self.max_message as usize,
+                is_paused: false,
+            };
+            wait_for_room(reservation, arrival, socket, inbox)?;
             let mut body = Evictable {
                 body,
                 reservation,
                 timeout,
             };
-            while !read(&mut body, PIECE)? {}
+            has_ended = read_piece(&mut body, &mut bytes, SMALL)?;
+            self.check_length(bytes.len() as u64)?;
         }
         Ok(bytes)
+    }
+}
+
+/// Waits until more of a body may be read, and reports the stalled sessions that this evicts.
+fn wait_for_room(
+    reservation: &mut Reservation,
+    arrival: Arrival,
+    socket: &TcpStream,
+    inbox: &Inbox,
+) -> Result<(), Response> {
+    loop {
+        for eviction in reservation.ask(arrival) {
+            inbox.send(eviction);
+        }
+        if reservation.spare().is_some() {
+            return Ok(());
+        }
+        // Without flags, only a connection that has failed or is shut down counts as ready.
+        let is_lost = wait(
+            &mut [PollFd::new(socket, PollFlags::empty())],
+            Some(ASK_INTERVAL),
+        )
+        .is_ok();
+        if is_lost || reservation.check().is_err() {
+            return Err(incomplete());
+        }
     }
 }
 
@@ -138,21 +176,27 @@ impl Read for Evictable<'_> {
     }
 }
 
-/// Sets the size of an upload in the budget, and reports the sessions that this evicts.
-pub(super) fn count(reservation: &Reservation, bytes: usize, inbox: &Inbox) {
+/// Sets the size of a complete upload in the budget.
+pub(super) fn count(reservation: &Reservation, bytes: usize) {
     if bytes as u64 > SMALL {
-        let evictions = reservation.resize(bytes, false);
-        evictions
-            .into_iter()
-            .for_each(|event| _ = inbox.send(event));
+        reservation.hold(bytes);
     }
+}
+
+fn incomplete() -> Response {
+    Response::text(
+        400,
+        "The request body is incomplete, or not valid HTTP/1.1.",
+    )
 }
 
 fn evicted(why: Evicted) -> Response {
     if why == Evicted::ShuttingDown {
         return from_bytes(Refusal::ShuttingDown.into());
     }
-    let sentence = "Too many large messages are arriving at once: try again in ten seconds.";
+    Cause::StalledUpload.count();
+    let sentence =
+        "This upload stalled while others were waiting for memory: try again in ten seconds.";
     Response::text(503, sentence).with("Retry-After", "10")
 }
 
@@ -164,21 +208,15 @@ fn read_piece(body: &mut dyn Read, bytes: &mut Vec<u8>, most: u64) -> Result<boo
             408,
             "The request body did not arrive in time.",
         )),
-        Err(_) => Err(Response::text(
-            400,
-            "The request body is incomplete, or not valid HTTP/1.1.",
-        )),
+        Err(_) => Err(incomplete()),
     }
 }
 
 /// Bytes of a body that need no place in the budget: `--filelimit` bounds the number of connections.
-const SMALL: u64 = 16 * 1024;
+const SMALL: u64 = SMALL_MESSAGE as u64;
 
 /// The archive's backlog has room for four bodies of this size.
 const HUGE: u64 = 16 << 20;
-
-/// Bytes between two updates of the budget.
-const PIECE: u64 = 64 * 1024;
 
 /// A silent upload keeps its memory for this long after its eviction.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -210,6 +210,9 @@ impl Operator {
     }
 
     fn check_certificates(&self, status: &mut Status) {
+        if let Some(warning) = crate::cli::setup::former_address_warning(&self.settings) {
+            status.warn("address_changed", format!("Invitation {warning}"));
+        }
         let now = SystemTime::now();
         for (name, end, warning) in self.meter.certificate_expiries(now) {
             let text = warning.map(|it| format!("The certificate for {name} {it}."));

@@ -29,6 +29,7 @@ pub struct EraseCommand {
     pub is_confirmed: bool,
     /// Whether the server leaves out the rewrite of its history file.
     pub skips_rewrite: bool,
+    only_rewrites: bool,
     /// Whether the result is printed as JSON.
     pub is_json: bool,
     /// Where to find the server.
@@ -80,6 +81,11 @@ pub(super) struct Erase {
     #[arg(long)]
     no_rewrite: bool,
 
+    /// Delete no message, but rewrite the history file. This removes the text of messages that were
+    /// deleted or have expired earlier.
+    #[arg(long, conflicts_with_all = ["who", "name", "channel", "id", "since", "before", "no_rewrite"])]
+    rewrite_only: bool,
+
     /// Not supported, because the server does not store the address of a message.
     #[arg(long, value_name = "ADDRESS", hide = true)]
     address: Option<String>,
@@ -103,6 +109,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<EraseCommand, Exit> 
         filter: filter.map_err(|error| Exit::mistakes(&[error]))?,
         is_confirmed: given.yes,
         skips_rewrite: given.no_rewrite,
+        only_rewrites: given.rewrite_only,
         is_json: given.json,
         server: given.server.resolve(env),
     })
@@ -115,6 +122,13 @@ impl Erase {
                 "--address: the server does not store the address of a message: give WHO or --name"
                     .to_owned(),
             );
+        }
+        if self.rewrite_only {
+            // No message is that old.
+            return Ok(MessageFilter {
+                before: Some(0),
+                ..MessageFilter::default()
+            });
         }
         if let Some(id) = &self.id {
             if EntryId::parse(id).is_none() {
@@ -160,27 +174,17 @@ impl Erase {
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let command = &load(args, env)?;
     let server = Client::find(&command.server)?;
-    let Preview {
-        matches: counted,
-        notes,
-        ..
-    } = with_progress("Counting messages", |_| {
-        preview(&server, &command.filter, || {
-            note_wait("Waiting for the server to count the messages.")
-        })
-    })?;
-    let socket = server.socket().display();
-    if !command.is_json {
-        print(&format!("Found {counted} (server: {socket})."));
+    let only_rewrites = command.only_rewrites;
+    if only_rewrites && server.status()?.history.file.is_none() {
+        return Err("the server has no history file to rewrite"
+            .to_owned()
+            .into());
     }
-    notes.iter().for_each(|note| say(note));
-    if !command.is_confirmed {
-        let question = match counted.messages {
-            0 if !command.skips_rewrite => "Rewrite the history file anyway?".to_owned(),
-            _ => format!("Delete {counted} permanently?"),
-        };
-        confirm(&question).map_err(|why| format!("nothing was deleted, because {why}"))?;
-    }
+    let counted = if only_rewrites {
+        Matches::default()
+    } else {
+        count_and_confirm(&server, command)?
+    };
     let outcome = with_progress("Waiting for the server", |report| {
         let on_wait = || {
             note_wait(
@@ -201,9 +205,35 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     } = outcome.deleted;
     print(&match command.is_json {
         true => format!(r#"{{"messages":{messages},"channels":{channels}}}"#),
+        false if only_rewrites => "Rewrote the history file.".to_owned(),
         false => format!("Deleted {}.", outcome.deleted),
     });
     Ok(ExitCode::SUCCESS)
+}
+
+fn count_and_confirm(server: &Client, command: &EraseCommand) -> Result<Matches, String> {
+    let Preview {
+        matches: counted,
+        notes,
+        ..
+    } = with_progress("Counting messages", |_| {
+        preview(server, &command.filter, || {
+            note_wait("Waiting for the server to count the messages.")
+        })
+    })?;
+    let socket = server.socket().display();
+    if !command.is_json {
+        print(&format!("Found {counted} (server: {socket})."));
+    }
+    notes.iter().for_each(|note| say(note));
+    if !command.is_confirmed {
+        let question = match counted.messages {
+            0 if !command.skips_rewrite => "Rewrite the history file anyway?".to_owned(),
+            _ => format!("Delete {counted} permanently?"),
+        };
+        confirm(&question).map_err(|why| format!("nothing was deleted, because {why}"))?;
+    }
+    Ok(counted)
 }
 
 fn note_wait(line: &str) {

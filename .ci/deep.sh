@@ -43,6 +43,7 @@ second_server() {
 
 # Every ignored test that has no tier of its own.
 slow_tests() {
+    apt strace strace
     apt haproxy haproxy
     apt faketime faketime
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \

@@ -10,7 +10,7 @@ use data_encoding::BASE64;
 use mles_sansio::{Entry, Kind};
 use mles_server::config::{HistoryCommand, HistoryTask};
 use mles_server::history::contents::{ChannelSummary, channels, export};
-use mles_server::internal::{Checked, HistoryRequest, back_up, check, forget};
+use mles_server::internal::{HistoryRequest, back_up, check, forget};
 use serde_json::json;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
@@ -89,19 +89,11 @@ fn verify(file: &Path) -> Result<String, String> {
     if let Some(warning) = checked.warning() {
         say(&format!("warning: {warning}"));
     }
-    let Checked {
-        recent,
-        archived,
-        files,
-        problems,
-        ..
-    } = checked;
+    let problems = &checked.problems;
     problems.iter().for_each(|problem| say(problem));
     let file = file.display();
     match problems.is_empty() {
-        true => Ok(format!(
-            "'{file}' is intact (archived messages: {archived}, payload files: {files}, history entries: {recent})."
-        )),
+        true => Ok(format!("'{file}' is intact ({}).", checked.summary())),
         false => Err(format!("'{file}' is damaged or incomplete")),
     }
 }

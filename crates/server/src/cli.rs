@@ -11,6 +11,7 @@ use crate::config::layer::Env;
 use crate::config::{CommandConfig, ControlCommand, Exit};
 use crate::program::startup::quit;
 
+mod backup;
 mod channels;
 mod check_service;
 pub(crate) mod erase;
@@ -22,6 +23,7 @@ mod messages;
 mod publish;
 mod released;
 mod restart;
+mod restore;
 mod revoke;
 pub(crate) mod secret;
 pub(crate) mod setup;
@@ -44,7 +46,9 @@ const COMMANDS: &[Row] = &[
     row::<invite::Invite>("invite", Run(invite::run)).listed_with("setup"),
     row::<grant::Options>("grant", Run(grant::run)).listed_with("setup"),
     row::<secret::Options>("secret", Run(secret::run)),
-    row::<history::History>("history", History),
+    row::<backup::Options>("backup", Run(backup::run)),
+    row::<restore::Options>("restore", Run(restore::run)).listed_with("backup"),
+    row::<history::History>("history", History).listed_with("backup"),
     row::<status::Status>("status", Control(status::load)),
     row::<who::Who>("who", Control(who::load)).listed_with("status"),
     row::<channels::Channels>("channels", Control(channels::load)).listed_with("status"),
@@ -111,6 +115,12 @@ impl From<String> for Failure {
     fn from(line: String) -> Self {
         Self::Error(line)
     }
+}
+
+#[cfg(not(feature = "history"))]
+fn needs_history(_: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
+    let why = "this command needs SQLite, which this program was built without: copy the server's files instead";
+    Err(why.to_owned().into())
 }
 
 /// The options of each command.

@@ -16,6 +16,7 @@ pub(crate) mod check;
 mod cli;
 pub(crate) mod document;
 pub(crate) mod exit;
+pub(crate) mod inventory;
 pub(crate) mod key_variables;
 pub(crate) mod kind;
 pub(crate) mod layer;
@@ -28,6 +29,11 @@ mod server;
 mod service_links;
 mod session_limits;
 pub(crate) mod settings;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "this build makes no backups")
+)]
+pub(crate) mod settings_text;
 mod typos;
 pub(crate) mod units;
 pub(crate) mod variables;

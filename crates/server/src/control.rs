@@ -54,8 +54,8 @@ pub use protocol::{ClientFilter, EraseOutcome, Matches, MessageFilter, Restarted
 pub use rows::{ChannelRow, ClientRow, MessageRow};
 pub(crate) use service::ControlService;
 pub use status::{
-    ArchiveStatus, BlockStatus, CertificateStatus, ComparisonStatus, HistoryStatus, KeyStatus,
-    PeerStatus, Problem, PushStatus, Status,
+    ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, HistoryStatus,
+    KeyStatus, PeerStatus, Problem, PushStatus, Status,
 };
 
 #[cfg(test)]

@@ -64,7 +64,7 @@ mod findings;
 #[cfg(feature = "history")]
 mod flusher;
 #[cfg(feature = "history")]
-mod lock;
+pub(crate) mod lock;
 #[cfg(feature = "history")]
 mod policy;
 #[cfg(feature = "history")]

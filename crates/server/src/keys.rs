@@ -86,7 +86,7 @@ impl KeyList {
     /// The author of such a line wanted to limit the key. If a running server rejected the whole
     /// file, the key would stay valid. Earlier releases also loaded most such files, and an upgrade
     /// must not stop the server.
-    fn parse_for_server(text: &[u8], shared: Option<&Key>) -> Result<Self, Vec<String>> {
+    pub(crate) fn parse_for_server(text: &[u8], shared: Option<&Key>) -> Result<Self, Vec<String>> {
         if let Some(error) = diagnosis::of_format(text) {
             return Err(vec![error]);
         }

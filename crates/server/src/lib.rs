@@ -32,6 +32,7 @@ mod accept;
 pub mod acme;
 mod alert_text;
 pub mod backbone;
+mod backup;
 mod cli;
 pub mod config;
 pub mod control;

@@ -15,6 +15,7 @@ use mles_sansio::{Input, Now, control, history, silence};
 use crate::Node;
 use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
+use crate::backup::{self, schedule::Backups};
 use crate::config::{Config, Settings, session_budget};
 use crate::control::{ControlService, HttpSenders, NodeHandle, Operator};
 use crate::driver::{Driver, SideEffect};
@@ -92,6 +93,13 @@ impl Server {
     /// One line that says what to do.
     pub fn embedded(settings: impl Into<Settings>) -> Result<Self, String> {
         let settings: Settings = settings.into();
+        if settings
+            .file
+            .as_ref()
+            .is_some_and(|file| backup::restore_journal(file).exists())
+        {
+            return Err("a restore was interrupted: run mles restore again".to_owned());
+        }
         settings.archive.create_directory()?;
         let (ready, keys) = Startup::prepare(settings.config.clone())?;
         for warning in settings.rule_warnings() {
@@ -177,6 +185,17 @@ impl Server {
         } = self;
         let AcceptContext { admission, web, .. } = context;
         let closing = CloseOnDrop(inbox.clone());
+        let is_program = signals.is_some() && !is_released;
+        if is_program && startup::LOADED.get().is_some() {
+            ready
+                .meter
+                .backups
+                .get_or_init(|| Backups::new(settings.inventory.clone()));
+        } else if settings.backup.is_some() {
+            return Err(
+                "--backup needs the program mles or mles-std: remove the setting".to_owned(),
+            );
+        }
         if !is_released {
             enable_features(&mut ready.node, &settings, keys.as_mut());
         }
@@ -223,7 +242,6 @@ impl Server {
             reload,
         };
         let watchers = services.start_threads(keys, inbox)?;
-        let is_program = signals.is_some() && !is_released;
         let stop = Arc::new(Stop::new(
             &acceptors,
             signals.is_none(),

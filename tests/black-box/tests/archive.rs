@@ -8,6 +8,7 @@ use serde_json::Value;
 
 mod backups;
 mod clocks;
+mod daily_backups;
 mod damage;
 mod erasing;
 mod failures;
@@ -17,6 +18,7 @@ mod log;
 mod payloads;
 mod recovery;
 mod replicas;
+mod restores;
 mod routes;
 mod servers;
 mod status;

@@ -82,6 +82,7 @@ black_box::suite! {
     below_a_path,
     who_comes_back,
     a_server_that_is_killed,
+    a_server_that_is_restored_on_a_new_machine,
     a_crash_directly_after_finish_loses_nothing,
     a_message_that_is_not_stored_gets_a_note,
     a_server_without_entries,

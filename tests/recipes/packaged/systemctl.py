@@ -46,9 +46,12 @@ def start() -> None:
 
 
 def stop() -> None:
+    if not PID.exists():
+        return
     server = os.pidfd_open(int(PID.read_text()))
     signal.pidfd_send_signal(server, signal.SIGTERM)
     select.select([server], [], [])
+    PID.unlink()
 
 
 if __name__ == "__main__":

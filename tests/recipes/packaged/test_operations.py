@@ -56,24 +56,43 @@ class Storage(FamilyServer):
         shell("cmp photo download")
 
     def test_a_backup_restores_a_new_installation(self) -> None:
-        [backup] = blocks("operations.md", "Backup")
+        backup, daily, prepare = blocks("operations.md", "Backup")
         restore, start = blocks("operations.md", "Recover from a dead disk")
         push_key = curl("https://example.org/mles/push-key")
+        shell("mkdir /mnt/usb")
+        self.assertRaisesRegex(AssertionError, "mount its disk", shell, backup)
+        shell("mount -t tmpfs usb /mnt/usb")
         shell(backup)
-        shell("""mv /var/backups/mles-* /var/backups/copy
-                  systemctl stop mles
-                  rm -r /etc/mles /var/lib/mles""")
+        shell(prepare)
+        configure(daily)
+        shell("until grep -q 'saved the daily backup' /run/mles.log; do sleep 0.1; done")
+        shell("systemctl stop mles && rm -r /etc/mles /var/lib/mles")
         append(SETTINGS, (ROOT / "packaging/mles.toml").read_text())
         shell("systemctl start mles")
-        shell(replace(restore, "mles-2027-01-31", "copy") + start)
+        shell(restore + start)
         self.check_messages()
         self.assertEqual(curl("https://example.org/mles/push-key"), push_key)
+
+    def test_a_full_disk_displaces_the_oldest_daily_backup(self) -> None:
+        shell("mkdir /mnt/usb && mount -t tmpfs -o size=30m usb /mnt/usb")
+        configure('backup = "/mnt/usb"')
+        for day in range(1, 6):
+            shell(f"until [ $(grep -c 'the daily backup' /run/mles.log) = {day} ]; do sleep 0.1; done")
+            self.assertEqual(len(list(Path("/mnt/usb").glob("mles-*"))), min(day, 3))
+            self.assertNotIn("has failed", shell("cat /run/mles.log"))
+            # The next backup can't share an altered photo, and is due at once.
+            shell("""truncate -s +1 /mnt/usb/*/history.db-files/*
+                     sed -Ei 's/"time": [0-9]+/"time": 0/' /var/lib/mles/history.db-backups.json
+                     kill -HUP $(cat /run/mles.pid)""")
 
     def test_the_archive_moves_to_another_disk(self) -> None:
         move, drop_in = blocks("storage.md", "Put the archive on another disk")
         shell(move)
         append(DROP_IN, drop_in)
         shell("systemctl start mles")
+        self.check_messages()
+        shell("mles backup /mnt/backups && mles restore /mnt/backups && systemctl start mles")
+        self.assertTrue(Path("/var/lib/mles/history.db").is_symlink())
         self.check_messages()
 
     def test_nothing_is_stored_on_the_disk(self) -> None:

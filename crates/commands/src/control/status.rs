@@ -4,7 +4,8 @@ use std::process::ExitCode;
 
 use jiff::Timestamp;
 use mles_server::control::{
-    ArchiveStatus, CertificateStatus, Client, ComparisonStatus, HistoryStatus, Location, Status,
+    ArchiveStatus, BackupStatus, CertificateStatus, Client, ComparisonStatus, HistoryStatus,
+    Location, Status,
 };
 use serde_json::json;
 
@@ -56,6 +57,9 @@ fn lines(status: &Status) -> Vec<String> {
             .peers
             .iter()
             .for_each(|peer| add("Comparison", comparison(peer)));
+    }
+    if let Some(state) = &status.backup {
+        add("Backup", backup(state));
     }
     let keys = match &status.keys {
         Some(keys) => format!("{} valid, {} expired", keys.valid, keys.expired),
@@ -167,14 +171,35 @@ fn archive(archive: &ArchiveStatus) -> String {
     text
 }
 
+fn backup(backup: &BackupStatus) -> String {
+    let Some((age, folder)) = age(backup.last_good.as_deref()).zip(backup.folder.as_ref()) else {
+        return match &backup.daily {
+            Some(directory) => format!("no good one yet; daily in {directory}"),
+            None => {
+                "none; run 'mles backup DIR', or add the setting backup for a daily one".to_owned()
+            }
+        };
+    };
+    let disk = if backup.shares_disk {
+        ", on the server's own disk"
+    } else {
+        ""
+    };
+    let schedule = if backup.daily.is_some() {
+        "daily"
+    } else {
+        "no daily backup"
+    };
+    format!("{age} ago in {folder}{disk}; {schedule}")
+}
+
+fn age(time: Option<&str>) -> Option<String> {
+    let seconds = Timestamp::now().as_second() - time?.parse::<Timestamp>().ok()?.as_second();
+    Some(duration(u64::try_from(seconds).unwrap_or(0)))
+}
+
 fn comparison(peer: &ComparisonStatus) -> String {
-    let compared = peer
-        .compared
-        .as_ref()
-        .and_then(|time| time.parse::<Timestamp>().ok());
-    let age = compared
-        .map(|time| u64::try_from(Timestamp::now().as_second() - time.as_second()).unwrap_or(0));
-    let state = match (age.map(duration), peer.is_running) {
+    let state = match (age(peer.compared.as_deref()), peer.is_running) {
         (Some(age), false) => format!("finished {age} ago"),
         (Some(age), true) => format!("running, last finished {age} ago"),
         (None, true) => "running".to_owned(),

@@ -18,7 +18,7 @@ use crate::tls::self_signed::data_directory;
 
 mod address;
 mod draft;
-mod installation;
+pub(super) mod installation;
 mod local_address;
 mod write;
 

@@ -7,6 +7,8 @@ pub(crate) mod control;
 pub(crate) mod filter_names;
 pub(crate) mod hint;
 pub(crate) mod hyphens;
+#[cfg(feature = "history")]
+pub(crate) mod installed;
 pub mod key_file;
 pub(crate) mod key_file_location;
 pub mod locked_file;

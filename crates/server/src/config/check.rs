@@ -14,6 +14,7 @@ use super::document::Document;
 use super::kind::Kind;
 use super::layer::{Env, RawValue};
 use super::settings::CONFIG;
+use super::settings_text::SettingsText;
 use super::{settings, units};
 
 /// The settings that were given, and what was found out about them.
@@ -28,6 +29,8 @@ pub(crate) struct Check {
     pub(crate) values: BTreeMap<&'static str, String>,
     /// The value of `history-file` in the configuration file, even if another layer replaces it.
     pub(super) written_history_file: Option<RawValue>,
+    /// The configuration file.
+    pub(super) written: SettingsText,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
     incomplete: bool,
 }
@@ -52,6 +55,7 @@ impl Check {
             }
             check.add(key, texts(options, key), env);
         }
+        check.written = SettingsText(std::mem::take(&mut document.text));
         check.incomplete = document.damaged;
         check.mistakes.extend(document.mistakes());
         check

@@ -21,6 +21,7 @@ use super::typos::{self, ESCAPE, NOT_UTF8};
 #[derive(Default)]
 pub(crate) struct Document {
     path: PathBuf,
+    pub(super) text: String,
     /// By key, with their lines.
     entries: BTreeMap<String, (usize, RawValue)>,
     /// By line, one for each: the other mistakes of a line follow from the first.
@@ -46,6 +47,7 @@ impl Document {
         };
         // Comments may be in another encoding.
         let text = mles_common::io::text::lossy(bytes);
+        document.text = text.to_string();
         let (table, mut errors) = DeTable::parse_recoverable(&text);
         errors.sort_by_key(|error| error.span().map(|span| span.start));
         for error in &errors {

@@ -17,7 +17,8 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 13] = [
+pub(super) const NOT_IN_CONFIG: [&str; 14] = [
+    "backup",
     "memory",
     "public-url",
     "keep",
@@ -71,6 +72,7 @@ impl Settings {
             let what = "SQLite, which this program was built without: remove the setting, or build the program with \
                         the feature history";
             check.lacks("keep", what);
+            check.lacks("backup", what);
         }
         settings.accept(check, only_checks, look)
     }
@@ -146,6 +148,7 @@ impl Settings {
             metrics: check.text("metrics", listen::metrics, SocketAddr::to_string),
         };
         check.ports(&config);
+        let file = check.path("config");
         let settings = Settings {
             archive: check.archive(&mut config, env),
             memory,
@@ -157,7 +160,9 @@ impl Settings {
             public_url: check.text("public-url", parse_page, String::clone),
             ntfy: check.switch("ntfy"),
             expectations: check.expectations(),
-            file: check.path("config"),
+            backup: check.path("backup"),
+            inventory: check.inventory(file.clone(), &config, env),
+            file,
             warnings: check
                 .history_file_warning(&config)
                 .into_iter()

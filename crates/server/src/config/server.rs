@@ -12,6 +12,7 @@ use mles_sansio::silence::Expectations;
 use rustls::pki_types::ServerName;
 
 use super::behind_proxy::BehindProxy;
+use super::inventory::Inventory;
 use super::listen::Listen;
 use super::settings::{self, THREADS_MAX};
 use super::variables::variable_warnings;
@@ -51,6 +52,10 @@ pub struct Settings {
     pub(crate) public_url: Option<String>,
     /// The configuration file, if the settings come from one.
     pub(crate) file: Option<PathBuf>,
+    /// What a backup has to save.
+    pub(crate) inventory: Inventory,
+    /// The directory of the daily backups.
+    pub(crate) backup: Option<PathBuf>,
     /// The warnings that depend on where a setting comes from.
     pub(crate) warnings: Vec<String>,
 }
@@ -72,6 +77,8 @@ impl From<Config> for Settings {
             budgets: None,
             public_url: None,
             file: None,
+            inventory: Inventory::default(),
+            backup: None,
             warnings: Vec::new(),
         }
     }

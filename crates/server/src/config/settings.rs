@@ -212,6 +212,11 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// starting with large messages such as photos. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
 
+        /// Directory for a daily backup. The server keeps its last 7 daily backups and 4 weekly ones, or fewer if the
+        /// disk is full. It never removes the last good backup, or anything that it has not made. It retries a failed
+        /// backup every hour, and on SIGHUP.
+        "backup": Directory, example: &["/var/backups/mles"];
+
         /// Copy all kept channels from the peer. This includes the channels that no client uses on this server.
         /// Either server can then restore the other one's archive. Requires `keep` and a peer key.
         "replica": Switch, default: "false";
@@ -395,7 +400,7 @@ pub(crate) const CLIENT_TIMEOUT: &Setting = &Setting {
 };
 
 /// All settings of the server, in order.
-pub(super) fn all() -> impl Iterator<Item = &'static Setting> {
+pub(crate) fn all() -> impl Iterator<Item = &'static Setting> {
     SECTIONS.iter().flat_map(|(_, settings)| *settings)
 }
 

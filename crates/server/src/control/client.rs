@@ -59,7 +59,7 @@ impl Client {
     /// Every server that may be at this location.
     pub(crate) fn find_all(location: &Location) -> Vec<Self> {
         let sockets = match location {
-            Location::Socket(path) => vec![path.clone()],
+            Location::Socket(path) => Vec::from_iter(connect(path).map(|_| path.clone())),
             Location::Search { directories, port } => {
                 let paths = directories
                     .iter()
@@ -136,6 +136,11 @@ impl Client {
     /// The server's figures and problems.
     pub fn status(&self) -> Result<Status, String> {
         self.ask_briefly(&Request::Status, "it may be suspended", STATUS_TIMEOUT)
+    }
+
+    #[cfg(feature = "history")]
+    pub(crate) fn inventory(&self) -> Result<crate::config::inventory::Inventory, String> {
+        self.ask_briefly(&Request::Inventory, "it may be suspended", STATUS_TIMEOUT)
     }
 
     /// The matching clients, in no particular order.

@@ -16,8 +16,8 @@ use super::node::NodeHandle;
 use super::operator::Operator;
 use super::protocol::ClientFilter;
 use super::status::{
-    ArchiveStatus, BlockStatus, CertificateStatus, ComparisonStatus, KeyStatus, PeerStatus,
-    Problem, PushStatus, Status,
+    ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, KeyStatus,
+    PeerStatus, Problem, PushStatus, Status,
 };
 use crate::history::location::directory_of;
 use crate::keys::{Usage, rate};
@@ -76,6 +76,7 @@ impl Operator {
         self.check_history(&mut status, &metrics);
         self.check_certificates(&mut status);
         self.check_peers(&mut status, &metrics);
+        check_backups(&mut status, &metrics);
         check_push(&mut status, &metrics);
         if let Some(keys) = &metrics.keys {
             check_keys(&mut status, keys);
@@ -287,6 +288,22 @@ fn comparison(repair: &RepairStatus) -> ComparisonStatus {
         compared: repair.compared_at.map(time),
         is_running: repair.is_running,
         copied: repair.copied,
+    }
+}
+
+fn check_backups(status: &mut Status, metrics: &Snapshot) {
+    let Some(backups) = &metrics.backups else {
+        return;
+    };
+    let good = backups.last_good.as_ref();
+    status.backup = Some(BackupStatus {
+        last_good: good.map(|backup| time((backup.time as u64).saturating_mul(1_000_000))),
+        folder: good.map(|backup| shown(&backup.folder)),
+        shares_disk: good.is_some_and(|backup| backup.shares_disk),
+        daily: backups.daily.as_deref().map(shown),
+    });
+    if let Some((code, text)) = &backups.problem {
+        status.warn(code, text);
     }
 }
 

@@ -90,6 +90,13 @@ impl Backend for Arc<Operator> {
                     false => Err(restarter.restart_and_wait(stream)),
                 }
             }
+            // Another program may have changed the settings after it has loaded them.
+            Request::Inventory if self.restarter.is_none() => Err(
+                "this server is a part of another program: use mles history --backup".to_owned(),
+            ),
+            Request::Inventory => {
+                serde_json::to_value(&self.settings.inventory).map_err(|error| error.to_string())
+            }
             Request::Clock => Ok(json!(self.node.inspect(ClockReading::of)?)),
             Request::TrustClock => Ok(json!(self.trust_clock()?)),
             Request::Count { .. } | Request::Erase { .. } | Request::Unknown => {

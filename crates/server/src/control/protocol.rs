@@ -46,6 +46,8 @@ pub(crate) enum Request {
     Clock,
     /// The reply is the reading before the change. It comes after the commit.
     TrustClock,
+    /// The reply is [`Inventory`](crate::config::inventory::Inventory).
+    Inventory,
     /// A request of a newer command.
     #[serde(other)]
     Unknown,

@@ -33,6 +33,8 @@ pub struct Status {
     pub history: HistoryStatus,
     /// Present if the history file has an archive.
     pub archive: Option<ArchiveStatus>,
+    /// Present unless the server is a part of another program.
+    pub backup: Option<BackupStatus>,
     /// Present if the server has a key file.
     pub keys: Option<KeyStatus>,
     /// The default send rate.
@@ -161,6 +163,21 @@ pub struct BlockStatus {
     pub filter: super::ClientFilter,
     /// The time until the block ends.
     pub remaining_seconds: u64,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct BackupStatus {
+    /// When the last backup without damage began.
+    pub last_good: Option<String>,
+    /// Where that backup was written.
+    pub folder: Option<String>,
+    /// Whether that is on the disk of the server's data.
+    pub shares_disk: bool,
+    /// The directory of the daily backups.
+    pub daily: Option<String>,
 }
 
 /// A warning or an error.

@@ -13,6 +13,8 @@ mod archived;
 pub(crate) mod backup;
 pub(crate) mod check;
 pub(crate) mod forget;
+pub(crate) mod redelete;
+pub(crate) mod snapshot;
 
 /// A channel in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,7 +96,7 @@ pub fn export(
 }
 
 /// Copies all that the file has into a new one, which only this user can read. Payloads that the archive stores apart
-/// are linked or copied into a folder beside it. The copy gets its name when it is complete and verified. Payloads that
+/// are copied into a folder beside it. The copy gets its name when it is complete and verified. Payloads that
 /// the original has lost are logged as a warning.
 ///
 /// # Errors

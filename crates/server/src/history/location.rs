@@ -39,6 +39,29 @@ pub(crate) fn folder_of(path: &Path) -> PathBuf {
     }
 }
 
+/// The empty files by which runs of the server say that they have lost messages.
+#[cfg(feature = "history")]
+pub(crate) fn loss_marks(path: &Path) -> Vec<PathBuf> {
+    let of_version_0_2 = folder_of(path)
+        .join(super::archive::files::PENDING)
+        .join("incomplete-");
+    let mut marks = Vec::new();
+    for start in [with_suffix(path, "-incomplete-"), of_version_0_2] {
+        let prefix = start.file_name().unwrap_or_default().as_encoded_bytes();
+        let files = start
+            .with_file_name(".")
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten();
+        let names = files
+            .map(|file| file.file_name())
+            .filter(|name| name.as_encoded_bytes().starts_with(prefix));
+        marks.extend(names.map(|name| start.with_file_name(name)));
+    }
+    marks
+}
+
 /// The directory that contains the target.
 pub(crate) fn directory_of(path: &Path) -> PathBuf {
     let file = target(path);

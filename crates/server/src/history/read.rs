@@ -131,7 +131,10 @@ pub(crate) fn restore_losses(
     Ok(())
 }
 
-fn read_deletions(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+pub(crate) fn read_deletions(
+    connection: &Connection,
+    restore: &mut dyn FnMut(Input),
+) -> Result<(), Trouble> {
     if !connection.table_exists(None, "deletion")? {
         return Ok(());
     }

@@ -35,6 +35,7 @@ pub struct Snapshot {
     /// `None` without `--history-file`.
     pub(crate) history_file: Option<HistoryFileState>,
     pub(crate) storage: Option<crate::history::health::Report>,
+    pub(crate) backups: Option<crate::backup::schedule::Report>,
     /// `None` without `--keys`.
     pub(crate) keys: Option<crate::keys::Usage>,
     /// `None` without push.

@@ -49,6 +49,9 @@ impl Services {
         if let Some((loaded, load)) = startup::LOADED.get() {
             reloads.push(changed_settings::watch(loaded, *load)?);
         }
+        if let Some(backups) = self.meter.backups.get() {
+            reloads.extend(backups.clone().start()?);
+        }
         let keys = keys
             .map(|it| it.start(inbox.clone()))
             .transpose()?

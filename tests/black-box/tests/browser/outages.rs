@@ -1,12 +1,12 @@
 //! The page when its connection is lost.
 
-use black_box::{Binary, Browser, Server, Signal};
+use black_box::{Binary, Browser, Launch, Server, Signal, TempDir, Tool};
 
 use super::pictures::shoot_state;
 use super::proxy::Proxy;
 use super::user::{
     ALICE_JOINED, CONNECTION_REFUSED, JOINED, ORDER, WITHOUT_ENTRIES, alice_alone, assert_clean,
-    follow, has, say,
+    follow, has, join, say,
 };
 
 /// The marks of the own messages.
@@ -60,6 +60,41 @@ pub(super) fn a_server_that_is_killed(binary: &Binary) {
     tab.expect(ORDER, ["Is this safe?", "And this?"]);
     let next = "document.querySelector('.gap + .message .text').textContent";
     tab.expect(next, "And this?");
+    assert_clean(&tab, &[CONNECTION_REFUSED]);
+}
+
+pub(super) fn a_server_that_is_restored_on_a_new_machine(binary: &Binary) {
+    let run = |home: &TempDir, args: [&str; 4]| {
+        let variables = [("XDG_DATA_HOME", home.path().to_str().unwrap())];
+        Tool::start(binary, &args, &variables).wait().assert_code(0);
+    };
+    let old = Launch::new(binary)
+        .line("--keep 1y")
+        .env("MLES_KEY", "secret")
+        .start();
+    let tab = Browser::start().open();
+    join(&tab, &old, "alice", "secret");
+    say(&tab, "before");
+    tab.wait_for(&format!("{MARKS} === 'arrived'"));
+    let (disk, home) = (TempDir::new(), std::sync::Arc::new(TempDir::new()));
+    let (backups, config) = (disk.path().to_str().unwrap(), home.file("mles.toml", ""));
+    run(
+        old.home(),
+        [
+            "backup",
+            backups,
+            "--port",
+            &old.address().port().to_string(),
+        ],
+    );
+    let new = old.successor().home(&home).args(&["--config", &config]);
+    drop(old);
+    tab.wait_for("document.body.dataset.status === 'waiting'");
+    say(&tab, "meanwhile");
+    run(&home, ["restore", backups, "--config", &config]);
+    let _server = new.start();
+    tab.wait_for(&format!("{MARKS} === 'arrived arrived'"));
+    tab.expect(ORDER, ["before", "meanwhile"]);
     assert_clean(&tab, &[CONNECTION_REFUSED]);
 }
 

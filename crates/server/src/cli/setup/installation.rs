@@ -20,7 +20,7 @@ use crate::keys::patterns;
 use crate::program::{banner, listen};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Installation {
+pub(crate) enum Installation {
     /// The service of the Debian package or the tarball.
     Service,
     /// One of our images.
@@ -30,7 +30,7 @@ pub(super) enum Installation {
 }
 
 impl Installation {
-    pub(super) fn of(config: &Path, env: Env<'_>) -> Self {
+    pub(crate) fn of(config: &Path, env: Env<'_>) -> Self {
         if env(IMAGE_VARIABLE).is_some() {
             Self::Container
         } else if config == Path::new(SERVICE_CONFIG) && Unit::read(Path::new("/")).is_some() {
@@ -66,6 +66,10 @@ impl Installation {
                 settings.archive.retentions.keeps_nothing(),
                 "warning: this server has no archive, so it forgets older messages",
             ),
+            (
+                cfg!(feature = "history") && settings.inventory.path("backup").is_none(),
+                "For a daily backup, add the setting backup = \"DIR\".",
+            ),
         ];
         let mut notes = Vec::from_iter(
             notes
@@ -79,6 +83,16 @@ impl Installation {
             );
         }
         notes
+    }
+
+    /// `page` is the address at which users reach the server.
+    pub(crate) fn start_command(self, path: &Path, settings: &Settings, page: &str) -> String {
+        let program = match self {
+            Self::Service => return "sudo systemctl restart mles".to_owned(),
+            Self::Container => docker_run(path, settings, page),
+            Self::Manual => hint::program(),
+        };
+        format!("{program} --config {}", quoted(path))
     }
 
     /// `restart` contains the options that select the running server, if there is one.
@@ -99,11 +113,9 @@ impl Installation {
             Some(_) => "The server uses its previous settings until you restart it:",
             None => "Start the server:",
         };
-        let start = match (restart, self) {
-            (Some(options), _) => format!("{mles} restart{options}"),
-            (None, Self::Service) => "sudo systemctl restart mles".to_owned(),
-            (None, Self::Container) => docker_run(path, settings, link) + &config,
-            (None, Self::Manual) => format!("{mles}{config}"),
+        let start = match restart {
+            Some(options) => format!("{mles} restart{options}"),
+            None => self.start_command(path, settings, &link.address),
         };
         let is_default = default_config(env).as_deref() == Some(path);
         let config = if is_default { "" } else { &config };
@@ -146,9 +158,9 @@ pub(super) fn restart_options(settings: &Settings, path: &Path, env: Env<'_>) ->
     })
 }
 
-fn docker_run(path: &Path, settings: &Settings, link: &Link) -> String {
+fn docker_run(path: &Path, settings: &Settings, page: &str) -> String {
     let inner = settings.config.listen.addresses()[0].port();
-    let address = Address::parse_typed(&link.address).ok();
+    let address = Address::parse_typed(page).ok();
     let outer = address
         .as_ref()
         .and_then(|address| address.uri.port_u16())

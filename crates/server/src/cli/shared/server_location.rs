@@ -23,6 +23,11 @@ pub(crate) struct ServerLocation {
 }
 
 impl ServerLocation {
+    #[cfg(feature = "history")]
+    pub(crate) fn is_given(&self) -> bool {
+        self.port.is_some() || self.control.is_some()
+    }
+
     /// Without an option, the socket in the server's settings counts.
     pub(crate) fn resolve_with(mut self, settings: &Settings, env: Env<'_>) -> Location {
         if self.port.is_none() && self.control.is_none() {

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind, Read, Seek, Write};
 use std::path::Path;
 
 use mles_sansio::EntryId;
+use mles_sansio::history::HoleKind;
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Row};
 use rustix::io::Errno;
@@ -91,7 +92,7 @@ impl PayloadFile {
         Ok(Self::find_even_if_lost(connection, id)?.filter(|file| !file.is_lost))
     }
 
-    pub(super) fn find_even_if_lost(
+    pub(crate) fn find_even_if_lost(
         connection: &Connection,
         FileId(channel, id): FileId,
     ) -> Result<Option<Self>, Trouble> {
@@ -101,14 +102,14 @@ impl PayloadFile {
         Ok(select.query_row(key(channel, id), Self::of).optional()?)
     }
 
-    /// Visits the files that the archive expects to be intact. No statement is active during a visit.
-    #[expect(dead_code, reason = "for backups")]
+    /// Visits all files, including the lost ones. No statement is active during a visit.
     pub(crate) fn for_each(
         connection: &Connection,
         mut visit: impl FnMut(Self) -> Result<(), Trouble>,
     ) -> Result<(), Trouble> {
-        let mut select = connection
-            .prepare("SELECT * FROM archived WHERE id > ? AND has_file = 1 ORDER BY id LIMIT 1")?;
+        let mut select = connection.prepare(
+            "SELECT * FROM archived WHERE id > ? AND has_file NOT NULL ORDER BY id LIMIT 1",
+        )?;
         let read = |row: &Row<'_>| Ok((row.get("id")?, Self::of(row)?));
         let mut after = 0_i64;
         while let Some((rowid, file)) = select.query_row([after], read).optional()? {
@@ -214,7 +215,22 @@ impl PayloadFile {
         self.grow_channel(connection, -(self.size as i64))
     }
 
-    pub(super) fn mark_returned(&self, connection: &Connection) -> Result<(), Trouble> {
+    /// Records in a copy of the database that a limit has removed the file.
+    pub(crate) fn mark_removed(&self, connection: &Connection) -> Result<(), Trouble> {
+        let row = "WHERE channel = ? AND server = ? AND seq = ?";
+        let kind = HoleKind::PayloadExpired as i64;
+        for change in [
+            format!("UPDATE archived SET has_file = NULL {row}"),
+            format!(
+                "INSERT OR IGNORE INTO hole SELECT channel, {kind}, server, seq, ts, ts FROM archived {row}"
+            ),
+        ] {
+            connection.execute(&change, key(self.id.0, self.id.1))?;
+        }
+        self.grow_channel(connection, -(self.size as i64))
+    }
+
+    pub(crate) fn mark_returned(&self, connection: &Connection) -> Result<(), Trouble> {
         self.set(connection, "has_file", 1)?;
         self.grow_channel(connection, self.size as i64)
     }

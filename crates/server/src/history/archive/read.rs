@@ -18,7 +18,7 @@ use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
 
 use super::figures::{FULL_BYTES, noted};
 use super::files::FileId;
-use super::payload_file::PayloadFile;
+use super::payload_file::{Flaw, PayloadFile};
 use super::write::{ALL_CHANNELS, key};
 use crate::history::checksum;
 use crate::history::database::Trouble;
@@ -121,6 +121,16 @@ impl<'a> Channel<'a> {
     /// The file of a payload that is stored apart, if it is intact.
     pub(crate) fn open_payload(&self, id: EntryId) -> Result<Option<File>, Trouble> {
         self.read_payload(id, &mut io::sink())
+    }
+
+    /// Whether a payload's file exists, but is altered or unreadable.
+    pub(crate) fn has_damaged_file(&self, id: EntryId) -> bool {
+        let payload = PayloadFile::find_even_if_lost(self.connection, FileId(self.id, id));
+        let verdict = payload
+            .ok()
+            .flatten()
+            .map(|payload| payload.verify(self.folder));
+        matches!(verdict, Some(Ok(Err(Flaw::Altered | Flaw::Unreadable(_)))))
     }
 
     fn read_payload(&self, id: EntryId, to: &mut impl Write) -> Result<Option<File>, Trouble> {

@@ -100,7 +100,7 @@ fn checksum_of(channel: &str, numbers: [i64; 4]) -> i64 {
 }
 
 /// Visits the tombstones that end at or after an id.
-pub(super) fn scan(
+pub(crate) fn scan(
     connection: &Connection,
     channel: &str,
     from: EntryId,

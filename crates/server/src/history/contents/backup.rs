@@ -3,30 +3,33 @@
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::EntryId;
-use rusqlite::Connection;
-use rusqlite::types::{ToSqlOutput, ValueRef};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-use super::check::{Inspection, LostPayload, PayloadState, describe};
+use super::snapshot::{Snapshot, sync_folder};
 use super::with_path;
-use crate::history::archive::files::{FileId, locate};
 use crate::history::archive::{self, folder_of};
-use crate::history::database::{Trouble, connect, number, vacuum};
+use crate::history::database::{Trouble, number};
 use crate::history::location::{directory_of, log_of};
-use crate::history::progress::{OnProgress, Progress};
+use crate::history::progress::OnProgress;
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
 pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec<String>, String> {
-    let original = with_path(path, || super::open(path))?;
+    with_path(path, || require_payloads(path))?;
     refuse_existing(copy)?;
     let draft = with_path(copy, || Draft::create(copy))?;
-    let warnings = write(&original, &folder_of(path), &draft.file, progress).map_err(|trouble| {
+    let snapshot = Snapshot {
+        original: path,
+        copy: &draft.file,
+        previous: None,
+        reserve: 0,
+        progress,
+    };
+    let copied = snapshot.write().map_err(|trouble| {
         let (path, copy) = (path.display(), copy.display());
         match trouble {
             Trouble::Damaged(why) => format!("made no backup: {why}; mles history '{path}' --check shows whether the original is damaged"),
@@ -35,7 +38,9 @@ pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec
     })?;
     refuse_existing(copy)?;
     with_path(copy, || Ok(draft.publish(copy)?))?;
-    Ok(warnings)
+    let damage = copied.damage(path).into_iter();
+    let damage = damage.map(|line| format!("{line}; the backup contains everything else"));
+    Ok(damage.chain(copied.checked.warning()).collect())
 }
 
 fn refuse_existing(copy: &Path) -> Result<(), String> {
@@ -51,104 +56,22 @@ fn refuse_existing(copy: &Path) -> Result<(), String> {
     }
 }
 
-/// Writes, verifies and syncs the copy. `folder` contains the payloads of the original.
-fn write(
-    original: &Connection,
-    folder: &Path,
-    copy: &Path,
-    progress: OnProgress<'_>,
-) -> Result<Vec<String>, Trouble> {
-    let file = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(copy)?;
-    progress(Progress::of_file(
-        "Copying messages",
-        copy.to_owned(),
-        vacuum::used_bytes(original)?,
-    ));
-    let name = ToSqlOutput::Borrowed(ValueRef::Text(copy.as_os_str().as_bytes()));
-    original.execute("VACUUM INTO ?", [name])?;
-    let (connection, copied_folder) = (connect(copy)?, folder_of(copy));
-    connection.execute_batch("PRAGMA temp_store = MEMORY")?;
-    if archive::exists(&connection)? {
-        copy_payloads(&connection, folder, &copied_folder, progress)?;
-    }
-
-    let inspection = Inspection::of(&connection, &copied_folder, progress)?;
-    let warning = inspection.checked.warning();
-    if let Some(problem) = inspection.checked.problems.into_iter().next() {
-        return Err(Trouble::Damaged(problem));
-    }
-    let (transaction, mut lost) = (connection.unchecked_transaction()?, Vec::new());
-    for payload in inspection.lost {
-        leave_out(&connection, &copied_folder, &payload)?;
-        match payload.state(original, folder)? {
-            PayloadState::Unneeded => {} // A running server has removed it meanwhile.
-            PayloadState::Lost => lost.push(payload),
-            PayloadState::Intact => {
-                let why = format!("the copy of the payload {} is damaged", payload.file.name());
-                return Err(Trouble::Passing(why));
-            }
-        }
-    }
-    transaction.commit()?;
-    file.sync_all()?;
-    let lost =
-        describe(&lost, folder).map(|lost| format!("{lost}; the backup contains everything else"));
-    Ok(warning.into_iter().chain(lost).collect())
-}
-
-/// Links or copies the files that the rows of the copy need. The inspection finds those that are missing.
-fn copy_payloads(
-    copy: &Connection,
-    from: &Path,
-    to: &Path,
-    progress: OnProgress<'_>,
-) -> Result<(), Trouble> {
-    let total = number(copy, "SELECT count(*) FROM archived WHERE has_file = 1")? as u64;
-    if total > 0 && !from.try_exists()? {
+/// A history file that was copied alone would silently give a backup without any photo.
+fn require_payloads(path: &Path) -> Result<(), Trouble> {
+    let original = super::open(path)?;
+    let folder = folder_of(path);
+    if !folder.try_exists()?
+        && archive::exists(&original)?
+        && number(
+            &original,
+            "SELECT count(*) FROM archived WHERE has_file = 1",
+        )? > 0
+    {
         return Err(Trouble::Passing(format!(
             "'{}' is missing; copy the history file together with this folder",
-            from.display()
+            folder.display()
         )));
     }
-    DirBuilder::new().mode(0o700).create(to)?;
-    let mut select =
-        copy.prepare("SELECT channel, server, seq FROM archived WHERE has_file = 1")?;
-    let files = select.query_map([], |row| {
-        let (server, number) = (row.get::<_, i64>(1)? as u64, row.get::<_, i64>(2)? as u64);
-        Ok(FileId(row.get(0)?, EntryId { server, number }))
-    })?;
-    for (done, file) in (0..).zip(files) {
-        progress(Progress::part("Copying photos and files", done, total));
-        let file = file?;
-        let target = to.join(file.name());
-        // A file never changes, so a link is as good as a copy on the same disk.
-        let link_or_copy = |source: &Path| {
-            fs::hard_link(source, &target).or_else(|_| {
-                fs::copy(source, &target)?;
-                File::open(&target)?.sync_all()
-            })
-        };
-        let failed = |error| Trouble::Passing(format!("the payload {}: {error}", file.name()));
-        locate(from, file, link_or_copy).map_err(failed)?;
-    }
-    Ok(File::open(to)?.sync_all()?)
-}
-
-/// Keeps a message in the copy as a stub, which is how the original serves it.
-fn leave_out(copy: &Connection, folder: &Path, payload: &LostPayload) -> Result<(), Trouble> {
-    let FileId(channel, id) = payload.file;
-    let key = [channel, id.server as i64, id.number as i64];
-    let update = "UPDATE archived SET has_file = 0 WHERE channel = ? AND server = ? AND seq = ? RETURNING size";
-    let size = copy.query_row(update, key, |row| row.get(0))?;
-    copy.execute(
-        "UPDATE kept SET bytes = bytes - ? WHERE id = ?",
-        [size, channel],
-    )?;
-    locate(folder, payload.file, |file| fs::remove_file(file))?;
     Ok(())
 }
 
@@ -199,13 +122,13 @@ impl Draft {
 
     /// The folder goes first, so that the file never exists without its payloads, even after a power cut.
     fn publish(self, copy: &Path) -> io::Result<()> {
-        let (parent, folder) = (File::open(directory_of(copy))?, folder_of(&self.file));
+        let (parent, folder) = (directory_of(copy), folder_of(&self.file));
         if folder.exists() {
             fs::rename(folder, folder_of(copy))?;
-            parent.sync_all()?;
+            sync_folder(&parent)?;
         }
         fs::rename(&self.file, copy)?;
-        parent.sync_all()
+        sync_folder(&parent)
     }
 }
 

@@ -37,6 +37,18 @@ pub struct Checked {
 }
 
 impl Checked {
+    /// The numbers of messages and files.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let Self {
+            recent,
+            archived,
+            files,
+            ..
+        } = self;
+        format!("archived messages: {archived}, payload files: {files}, history entries: {recent}")
+    }
+
     /// One line about the payloads that an intact file lacks.
     #[must_use]
     pub fn warning(&self) -> Option<String> {
@@ -175,7 +187,7 @@ fn check_structure(connection: &Connection) -> Result<(), Trouble> {
 }
 
 /// The state of a message's payload file.
-pub(super) enum PayloadState {
+enum PayloadState {
     /// The message needs no file, or none any more.
     Unneeded,
     Intact,
@@ -184,6 +196,11 @@ pub(super) enum PayloadState {
 
 impl PayloadState {
     fn of(channel: &Channel<'_>, message: &Archived) -> Self {
+        if message.stub.is_some_and(|stub| stub.is_lost)
+            && channel.has_damaged_file(message.record.id())
+        {
+            return Self::Lost;
+        }
         if message.stub.is_none_or(|stub| stub.is_expired) {
             return Self::Unneeded;
         }
@@ -196,11 +213,7 @@ impl PayloadState {
 
 impl LostPayload {
     /// Its current state in this file.
-    pub(super) fn state(
-        &self,
-        connection: &Connection,
-        folder: &Path,
-    ) -> Result<PayloadState, Trouble> {
+    fn state(&self, connection: &Connection, folder: &Path) -> Result<PayloadState, Trouble> {
         let (channel, FileId(_, id)) =
             (Channel::open(connection, folder, &self.channel)?, self.file);
         let is_deleted = purge::ranges(connection, &self.channel)?
@@ -214,7 +227,7 @@ impl LostPayload {
 }
 
 /// One line about all lost payloads, if there are any.
-pub(super) fn describe(lost: &[LostPayload], folder: &Path) -> Option<String> {
+fn describe(lost: &[LostPayload], folder: &Path) -> Option<String> {
     let named = lost
         .iter()
         .take(NAMED_MAX)

@@ -13,9 +13,8 @@ use rustix::io::Errno;
 
 use super::{Writer, opened};
 use crate::Node;
-use crate::history::archive::files::PENDING;
-use crate::history::archive::folder_of;
 use crate::history::database::Trouble;
+use crate::history::location::loss_marks;
 
 /// The least time between two searches for the marks of servers that have ended meanwhile.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -76,26 +75,9 @@ impl Marks {
     /// Returns whether there are marks of ended runs that this run has not seen.
     fn find(&mut self, path: &Path) -> bool {
         let known = self.existing.len();
-        // The second place is that of version 0.2.
-        for start in [
-            with_suffix(path, "-incomplete-"),
-            folder_of(path).join(PENDING).join("incomplete-"),
-        ] {
-            let prefix = start.file_name().unwrap_or_default().as_encoded_bytes();
-            for name in fs::read_dir(start.with_file_name("."))
-                .into_iter()
-                .flatten()
-                .flatten()
-                .map(|file| file.file_name())
-                .filter(|name| name.as_encoded_bytes().starts_with(prefix))
-            {
-                let mark = start.with_file_name(name);
-                if !self.existing.contains(&mark)
-                    && !self.stuck.contains(&mark)
-                    && !is_locked(&mark)
-                {
-                    self.existing.push(mark);
-                }
+        for mark in loss_marks(path) {
+            if !self.existing.contains(&mark) && !self.stuck.contains(&mark) && !is_locked(&mark) {
+                self.existing.push(mark);
             }
         }
         self.existing.len() > known

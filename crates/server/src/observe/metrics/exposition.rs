@@ -61,6 +61,10 @@ impl Snapshot {
                 }
             }
         }
+        if let Some(backups) = &self.backups {
+            text.single("mles_backup_last_good_seconds", "Start of the last backup without damage, in seconds since 1970; 0 before the first.", backups.last_good.as_ref().map_or(0, |backup| backup.time));
+            text.single("mles_backup_failing", "1 while the daily backup has failed or is overdue (--backup).", u8::from(backups.problem.is_some()));
+        }
 
         text.single("mles_connections_total", "Connections accepted, including those refused afterwards.", self.accepted);
         text.labelled("mles_refused_connections_total", "Connections and requests refused, by the limit or other cause. With filelimit, a new connection replaces an old one.", "reason", counters.refusals().into_iter().chain(Cause::ALL.map(|cause| (cause.label(), cause.tally().count))));

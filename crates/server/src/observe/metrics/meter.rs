@@ -8,6 +8,7 @@ use mles_connection::admission::Admission;
 use mles_sansio::{Closing, Name, Node};
 
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
+use crate::backup::schedule::Backups;
 use crate::config::Config;
 use crate::keys::{KeyCounters, Usage, WatchedKeys};
 use crate::tls::CertificateResolver;
@@ -25,6 +26,8 @@ pub struct Meter {
     keys: Option<Arc<KeyCounters>>,
     /// Empty, unless a program uses the [interface of version 0.1](crate::released).
     pub(crate) released_keys: OnceLock<WatchedKeys>,
+    /// Empty if the server is a part of another program.
+    pub(crate) backups: OnceLock<Arc<Backups>>,
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
@@ -44,6 +47,7 @@ impl Meter {
             certificates: None,
             keys: None,
             released_keys: OnceLock::new(),
+            backups: OnceLock::new(),
             push: OnceLock::new(),
             node: Mutex::default(),
         }
@@ -123,6 +127,7 @@ impl Meter {
             .then(|| self.history_file.report(&Default::default()));
         Snapshot {
             storage,
+            backups: self.backups.get().map(|backups| backups.report()),
             ..self.snapshot()
         }
     }
@@ -146,6 +151,7 @@ impl Meter {
             history_limit: self.history_limit,
             history_file: self.has_history_file.then(|| self.history_file.state()),
             storage: None,
+            backups: None,
             keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,

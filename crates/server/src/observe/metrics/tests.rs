@@ -123,6 +123,7 @@ fn snapshot() -> Snapshot {
         history_limit: 25,
         history_file: None,
         storage: None,
+        backups: None,
         started: Duration::from_millis(1_700_000_000_250),
         uptime: Duration::from_millis(3_600_999),
         process: Some(Process {

@@ -1,0 +1,140 @@
+//! The folder of one backup, and its manifest.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::{Component, Path, PathBuf};
+
+use data_encoding::HEXLOWER;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use ring::digest::{Context, SHA256, digest};
+use serde::{Deserialize, Serialize};
+
+use super::at;
+use super::bundle::{self, Named};
+use crate::history::contents::snapshot::{
+    create_private, create_private_folder, sync_and_uncache, sync_folder,
+};
+
+pub(super) const MANIFEST: &str = "backup.json";
+pub(super) const HISTORY: &str = "history.db";
+pub(super) const FORMAT: u32 = 1;
+
+/// The extensions of a folder that is being written, and of one that is being removed.
+pub(super) const PARTIAL: &str = "partial";
+pub(super) const REMOVED: &str = "removed";
+
+/// It contains no colon, which exFAT forbids.
+const DATE: &str = "%Y-%m-%d-%H%M%S";
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Manifest {
+    pub(super) format: u32,
+    pub(super) time: i64,
+    pub(super) files: BTreeMap<String, String>,
+    pub(super) named: BTreeMap<String, Vec<Named>>,
+    pub(super) damage: Vec<String>,
+    pub(super) messages: u64,
+    pub(super) history_origin: Option<PathBuf>,
+    pub(super) has_unknown_loss: bool,
+    pub(super) daily: Option<Daily>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Daily {
+    pub(super) server: String,
+    pub(super) number: u64,
+}
+
+impl Manifest {
+    pub(super) fn read(folder: &Path) -> Result<Self, String> {
+        let path = folder.join(MANIFEST);
+        let bytes = bundle::read(&path).map_err(at(&path))?;
+        let fields: serde_json::Value = serde_json::from_slice(&bytes).map_err(at(&path))?;
+        if fields["format"].as_u64() > Some(FORMAT.into()) {
+            return Err(at(folder)(
+                "a newer version of Mles has made this backup: install that version",
+            ));
+        }
+        let manifest = Self::deserialize(fields).map_err(at(&path))?;
+        let stays_inside = |name: &String| {
+            !name.contains("//")
+                && Path::new(name)
+                    .components()
+                    .all(|part| matches!(part, Component::Normal(_)))
+        };
+        let mut named = manifest.named.values().flatten();
+        if !manifest.files.keys().all(stays_inside)
+            || !named.all(|file| bundle::is_portable(&file.name))
+        {
+            return Err(at(&path)("it names a file outside the backup"));
+        }
+        Ok(manifest)
+    }
+}
+
+/// A name with this time, or with the next second that is free.
+pub(super) fn dated(directory: &Path, prefix: &str, time: Timestamp) -> PathBuf {
+    let times = time.series(jiff::Span::new().seconds(1));
+    let mut paths = times.map(|time| directory.join(format!("{prefix}-{}", time.strftime(DATE))));
+    paths
+        .find(|path| path.symlink_metadata().is_err())
+        .expect("a directory is finite")
+}
+
+/// The folders with the name of a backup and this extension, oldest first.
+pub(super) fn list(directory: &Path, extension: &str) -> Vec<PathBuf> {
+    let is_backup = |path: &PathBuf| {
+        let date = path
+            .file_stem()
+            .and_then(|name| name.to_str()?.strip_prefix("mles-"));
+        date.is_some_and(|date| DateTime::strptime(DATE, date).is_ok())
+            && path.extension().unwrap_or_default() == extension
+    };
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let mut folders = Vec::from_iter(entries.map(|entry| entry.path()).filter(is_backup));
+    folders.sort();
+    folders
+}
+
+/// The folder loses its name first, so that an interruption leaves nothing that looks like a backup.
+pub(super) fn remove(folder: &Path) -> io::Result<()> {
+    let removed = folder.with_extension(REMOVED);
+    fs::rename(folder, &removed)?;
+    sync_folder(&folder.with_file_name("."))?;
+    fs::remove_dir_all(removed)
+}
+
+/// Creates a private file and the folders that it needs below `root`, and reads the file back from the disk.
+pub(super) fn write(root: &Path, name: impl AsRef<Path>, content: &[u8]) -> Result<(), String> {
+    let path = root.join(name);
+    let write = || {
+        create_private_folder(path.parent().unwrap_or(root))?;
+        let mut file = create_private(&path)?;
+        file.write_all(content)?;
+        sync_and_uncache(&file)?;
+        if hash_file(&path)? != hash(content) {
+            return Err(io::Error::other("the disk has damaged the file"));
+        }
+        path.ancestors()
+            .skip(1)
+            .take_while(|folder| folder.starts_with(root))
+            .try_for_each(sync_folder)
+    };
+    write().map_err(at(&path))
+}
+
+pub(super) fn hash(content: &[u8]) -> String {
+    HEXLOWER.encode(digest(&SHA256, content).as_ref())
+}
+
+pub(super) fn hash_file(path: &Path) -> io::Result<String> {
+    let mut file = BufReader::with_capacity(64 << 10, File::open(path)?);
+    let mut hasher = Context::new(&SHA256);
+    while let count @ 1.. = file.fill_buf()?.len() {
+        hasher.update(file.buffer());
+        file.consume(count);
+    }
+    Ok(HEXLOWER.encode(hasher.finish().as_ref()))
+}

@@ -1,0 +1,255 @@
+//! Writes a backup.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
+use std::path::{Path, PathBuf};
+
+use jiff::Timestamp;
+use rustix::fs::{FlockOperation, flock};
+
+use super::at;
+use super::bundle::Bundle;
+use super::folder::{self, Daily, FORMAT, HISTORY, MANIFEST, Manifest, PARTIAL, REMOVED};
+use super::record::{Made, Record};
+use crate::config::inventory::Inventory;
+use crate::history::contents::check::Checked;
+use crate::history::contents::snapshot::{Snapshot, sync_folder};
+use crate::history::location::{folder_of, loss_marks, target};
+use crate::history::platform::Machine;
+use crate::history::progress::{OnProgress, Progress};
+
+/// The free space that a backup leaves on the disk of the server's data, in bytes.
+const RESERVE: u64 = 1 << 30;
+
+/// This empty file shows that the right disk is mounted.
+pub(super) const MARKER: &str = ".mles-backups";
+
+/// A directory of backups, in which no other backup is being written.
+pub(crate) struct Destination {
+    directory: PathBuf,
+    _lock: File,
+}
+
+pub(crate) struct Saved {
+    pub(crate) made: Made,
+    /// `None` if the backup contains no history file.
+    pub(crate) history: Option<Checked>,
+    /// An error if the server's status does not show this backup.
+    pub(crate) recorded: Result<(), String>,
+}
+
+impl Destination {
+    /// Creates the directory, but none above it, because those may be on a disk that is not mounted.
+    pub(crate) fn open(directory: &Path, progress: OnProgress<'_>) -> io::Result<Self> {
+        let directory = std::path::absolute(directory)?;
+        if !directory.is_dir() {
+            if directory.parent().is_some_and(is_unused_mount_point) {
+                return Err(rustix::io::Errno::NOENT.into());
+            }
+            DirBuilder::new().mode(0o700).create(&directory)?;
+        }
+        rustix::fs::access(&directory, rustix::fs::Access::WRITE_OK)?;
+        let lock = File::open(&directory)?;
+        progress(Progress::begin("Waiting for another backup"));
+        // On a disk without locks, the other backup fails, because it loses its folder.
+        let _ = flock(&lock, FlockOperation::LockExclusive);
+        for extension in [REMOVED, PARTIAL] {
+            for leftover in folder::list(&directory, extension) {
+                let _ = folder::remove(&leftover); // It may belong to another user.
+            }
+        }
+        if !directory.join(MARKER).exists() {
+            File::create_new(directory.join(MARKER))?;
+        }
+        Ok(Self {
+            directory,
+            _lock: lock,
+        })
+    }
+
+    pub(crate) fn save(
+        &self,
+        daily: Option<Daily>,
+        inventory: &Inventory,
+        progress: OnProgress<'_>,
+    ) -> Result<Saved, String> {
+        let now = Timestamp::now();
+        let folder = folder::dated(&self.directory, "mles", now);
+        let draft = Draft::create(folder.with_extension(PARTIAL))?;
+        let Bundle {
+            files,
+            named,
+            damage,
+        } = Bundle::collect(inventory);
+        let mut manifest = Manifest {
+            format: FORMAT,
+            time: now.as_second(),
+            files: Default::default(),
+            named,
+            damage,
+            messages: 0,
+            history_origin: inventory.history_file.as_deref().map(target),
+            has_unknown_loss: false,
+            daily,
+        };
+        for (name, content) in files {
+            folder::write(&draft.0, &name, &content)?;
+            manifest.files.insert(name, folder::hash(&content));
+        }
+        let history =
+            self.save_history(inventory, &draft.0.join(HISTORY), &mut manifest, progress)?;
+        let text = serde_json::to_vec_pretty(&manifest).map_err(at(&folder))?;
+        folder::write(&draft.0, MANIFEST, &text)?;
+        // Without locks, another backup may have removed the draft, which later writes have then created again.
+        for name in manifest.files.keys() {
+            draft.0.join(name).metadata().map_err(at(&draft.0))?;
+        }
+        fs::rename(&draft.0, &folder)
+            .and_then(|()| sync_folder(&self.directory))
+            .map_err(at(&folder))?;
+
+        let made = Made {
+            folder,
+            time: manifest.time,
+            shares_disk: self.shares_disk(inventory),
+            damage: manifest.damage,
+        };
+        let recorded = Record::update(inventory, |record| {
+            if made.damage.is_empty() {
+                record.last_good = Some(made.clone());
+            }
+            if manifest.daily.is_some() {
+                record.last_daily = Some(made.clone());
+            }
+        });
+        Ok(Saved {
+            made,
+            history,
+            recorded,
+        })
+    }
+
+    fn save_history(
+        &self,
+        inventory: &Inventory,
+        copy: &Path,
+        manifest: &mut Manifest,
+        progress: OnProgress<'_>,
+    ) -> Result<Option<Checked>, String> {
+        let Some(original) = &inventory.history_file else {
+            return Ok(None);
+        };
+        match File::open(original) {
+            Ok(_) => {}
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                return Err(at(original)(format!(
+                    "{error}; run the command with sudo, or as the server's user"
+                )));
+            }
+            Err(error) => {
+                manifest.damage.push(at(original)(error));
+                return Ok(None);
+            }
+        }
+        // A mark disappears when the file has recorded its loss, so the marks are read first.
+        let has_marks = !loss_marks(original).is_empty();
+        let previous = self.previous(inventory);
+        let snapshot = Snapshot {
+            original,
+            copy,
+            previous: previous.as_deref(),
+            reserve: self.reserve(inventory),
+            progress,
+        };
+        let copied = snapshot.write_or_salvage().map_err(|trouble| {
+            format!(
+                "can't copy '{}' to '{}': {trouble}",
+                original.display(),
+                self.directory.display()
+            )
+        })?;
+        manifest.messages = copied.checked.archived.max(copied.checked.recent);
+        manifest.has_unknown_loss = has_marks || copied.salvaged.is_some();
+        manifest.damage.extend(copied.damage(original));
+        manifest.files.insert(
+            HISTORY.to_owned(),
+            folder::hash_file(copy).map_err(at(copy))?,
+        );
+        Ok(Some(copied.checked))
+    }
+
+    /// The history file of the newest backup that this user can read. The server's own backups come first, because
+    /// servers can share a directory.
+    fn previous(&self, inventory: &Inventory) -> Option<PathBuf> {
+        let record = Record::read(inventory);
+        let own = [record.last_good, record.last_daily].map(|made| made.map(|made| made.folder));
+        let mut folders = folder::list(&self.directory, "");
+        folders.sort_by_key(|folder| own.contains(&Some(folder.clone())));
+        folders
+            .iter()
+            .map(|folder| folder.join(HISTORY))
+            .rfind(|file| file.exists())
+    }
+
+    /// The bytes that a backup may still write. The number is negative if other files have taken the reserve.
+    pub(super) fn room(&self, inventory: &Inventory) -> i128 {
+        let free = Machine::default().free_space(&self.directory).unwrap_or(0);
+        i128::from(free) - i128::from(self.reserve(inventory))
+    }
+
+    fn reserve(&self, inventory: &Inventory) -> u64 {
+        if self.shares_disk(inventory) {
+            RESERVE
+        } else {
+            0
+        }
+    }
+
+    fn shares_disk(&self, inventory: &Inventory) -> bool {
+        let data = match &inventory.history_file {
+            Some(file) => vec![file.clone(), folder_of(file)],
+            None => Vec::from_iter(inventory.data_directory.clone()),
+        };
+        data.iter().any(|path| disk(path) == disk(&self.directory))
+    }
+}
+
+fn disk(path: &Path) -> Option<u64> {
+    Some(path.metadata().ok()?.dev())
+}
+
+fn is_unused_mount_point(path: &Path) -> bool {
+    (path.starts_with("/mnt") || path.starts_with("/media"))
+        && fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none())
+        && disk(path) == disk(&path.join(".."))
+}
+
+/// Says why [`Destination::open`] has failed.
+pub(crate) fn explain(directory: &Path, error: &io::Error) -> String {
+    let advice = if error.kind() == ErrorKind::NotFound {
+        "mount its disk, or create the directory"
+    } else {
+        "choose a directory that this user can write"
+    };
+    at(directory)(format!("{error}; {advice}"))
+}
+
+/// The folder of an unfinished backup, which an error removes.
+struct Draft(PathBuf);
+
+impl Draft {
+    fn create(path: PathBuf) -> Result<Self, String> {
+        DirBuilder::new()
+            .mode(0o700)
+            .create(&path)
+            .map_err(at(&path))?;
+        Ok(Self(path))
+    }
+}
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0); // A complete backup has another name.
+    }
+}

@@ -1,0 +1,52 @@
+//! `mles restore`: replaces a server's settings and data by those of a backup.
+
+use std::path::PathBuf;
+
+use clap::Parser;
+
+#[cfg(feature = "history")]
+mod execute;
+
+#[cfg(not(feature = "history"))]
+pub(super) use super::needs_history as run;
+#[cfg(feature = "history")]
+pub(super) use execute::run;
+
+/// Bring a server back from a backup.
+///
+/// The command verifies the backup before it changes anything. It moves the existing files into
+/// folders named before-restore-DATE, and prints the command that starts the server. If the restore
+/// is interrupted, repeat it.
+///
+/// The command stops the packaged service. Stop any other server yourself first. The backup may come
+/// from another kind of installation.
+///
+/// If the current key file is readable, it stays in use, so revoked keys stay revoked. If the current
+/// history file is readable, deleted messages stay deleted.
+///
+/// The exit status is 1 if nothing was restored. It is 3 if something is missing because of damage,
+/// or if you must correct a setting before the server can start.
+#[derive(Parser)]
+#[command(name = "mles restore", verbatim_doc_comment)]
+pub(super) struct Options {
+    /// A backup, or a directory of backups to restore the newest one.
+    #[arg(value_name = "PATH")]
+    path: PathBuf,
+
+    /// Use the keys of the backup, even those that you have revoked since.
+    #[arg(long)]
+    revive_keys: bool,
+
+    /// Also restore the messages that were deleted after the backup.
+    #[arg(long)]
+    revive_messages: bool,
+
+    /// If the backup itself is damaged, restore what is readable.
+    #[arg(long)]
+    allow_damage: bool,
+
+    /// Where the server's configuration file belongs. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    config: Option<PathBuf>,
+}

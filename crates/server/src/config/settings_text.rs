@@ -1,0 +1,71 @@
+//! Changes single settings in the text of a configuration file, and keeps the rest of the text.
+
+use std::ffi::OsStr;
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use toml::de::DeTable;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct SettingsText(pub(crate) String);
+
+impl SettingsText {
+    pub(crate) fn contains(&self, key: &str) -> bool {
+        self.span(key).is_some()
+    }
+
+    pub(crate) fn line(&self, key: &str) -> Option<&str> {
+        self.0.get(self.span(key)?)
+    }
+
+    /// Replaces or appends a setting.
+    pub(crate) fn set(&mut self, key: &str, values: &[impl AsRef<OsStr>]) {
+        let values = Vec::from_iter(values.iter().map(|value| value.as_ref().to_string_lossy()));
+        // TOML reads the strings and arrays of JSON.
+        let line = match &values[..] {
+            [value] => format!("{key} = {}", json!(value)),
+            values => format!("{key} = {}", json!(values)),
+        };
+        match self.span(key) {
+            Some(span) => self.0.replace_range(span, &line),
+            None => self.0 += &format!("\n{line}\n"),
+        }
+    }
+
+    /// Turns a setting into a comment.
+    pub(crate) fn disable(&mut self, key: &str) {
+        if let Some(span) = self.span(key) {
+            let comment = format!("# {}", self.0[span.clone()].replace('\n', "\n# "));
+            self.0.replace_range(span, &comment);
+        }
+    }
+
+    fn span(&self, key: &str) -> Option<Range<usize>> {
+        let (table, _) = DeTable::parse_recoverable(&self.0);
+        let (name, value) = table
+            .get_ref()
+            .iter()
+            .find(|(name, _)| name.get_ref() == key)?;
+        // In a text with errors, a value can lie anywhere.
+        Some(name.span().start..value.span().end).filter(|span| self.0.get(span.clone()).is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_named_setting_changes() {
+        let mut text = SettingsText(
+            "# keys = 1\n'keys' = 'a' # mine\nkeep = [\n '1y',\n]\nlimit = 5".to_owned(),
+        );
+        text.set("keys", &["b\"c"]);
+        text.disable("keep");
+        text.disable("port");
+        text.set("peer", &["x", "y"]);
+        let expected = "# keys = 1\nkeys = \"b\\\"c\" # mine\n# keep = [\n#  '1y',\n# ]\nlimit = 5\npeer = [\"x\",\"y\"]\n";
+        assert_eq!(text.0, expected);
+    }
+}

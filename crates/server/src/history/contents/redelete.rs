@@ -1,0 +1,104 @@
+//! Repeats the deletions of a history file in an older copy of that file.
+
+use std::fs;
+use std::ops::ControlFlow;
+use std::path::Path;
+
+use mles_sansio::history::{self, Deletion, Retentions};
+use mles_sansio::{EntryId, Input};
+use rusqlite::Connection;
+
+use crate::history::archive::files::locate;
+use crate::history::archive::{self, folder_of, tombstones};
+use crate::history::database::purge::Purge;
+use crate::history::database::{Trouble, connect, create_tables};
+use crate::history::platform::Machine;
+use crate::history::read::read_deletions;
+use crate::history::salvage::check::check_tombstones;
+use crate::history::wal;
+
+/// Adds the deletions of a file to `found`. After an error, it has added those that are readable.
+pub(crate) fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
+    let log = wal::check(path);
+    let connection = super::open(path)?;
+    let records = read_deletions(&connection, &mut |input| {
+        if let Input::History(history::Input::RestoreDeletion(deletion)) = input {
+            found.push(deletion);
+        }
+    });
+    log.and(records).and(read_tombstones(&connection, found))
+}
+
+/// Tombstones outlast the records of deletions.
+fn read_tombstones(connection: &Connection, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
+    if !connection.table_exists(None, "tombstone")? {
+        return Ok(());
+    }
+    let mut select = connection.prepare("SELECT DISTINCT channel FROM tombstone")?;
+    for channel in select.query_map([], |row| row.get(0))? {
+        let channel: String = channel?;
+        let first = EntryId {
+            server: 0,
+            number: 0,
+        };
+        tombstones::scan(connection, &channel, first, &mut |tombstone| {
+            found.push(Deletion::new(
+                (&*channel).into(),
+                tombstone.range,
+                tombstone.newest,
+            ));
+            ControlFlow::Continue(())
+        })?;
+    }
+    check_tombstones(connection)
+}
+
+/// Deletes messages in a file that no server uses. Returns the number of deletions that were new to the file.
+pub(crate) fn apply(
+    path: &Path,
+    deletions: &[Deletion],
+    retentions: &Retentions,
+) -> Result<u64, Trouble> {
+    let connection = connect(path)?;
+    connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")?;
+    create_tables(&connection)?;
+    let transaction = connection.unchecked_transaction()?;
+    let mut purge = Purge::open(&connection, path, &Machine::default())?;
+    let mut count = 0;
+    for deletion in deletions {
+        if !contains(&connection, deletion)? {
+            purge.begin(&connection, std::slice::from_ref(deletion), retentions)?;
+            count += 1;
+        }
+    }
+    let folder = folder_of(path);
+    let mut discard = |file| locate(&folder, file, |path| fs::remove_file(path)).map(drop);
+    while purge.has_work() {
+        purge.step(&connection, &mut discard)?;
+    }
+    transaction.commit()?;
+    Ok(count)
+}
+
+fn contains(
+    connection: &Connection,
+    Deletion { channel, range, .. }: &Deletion,
+) -> Result<bool, Trouble> {
+    let first = EntryId {
+        server: range.server,
+        number: range.low,
+    };
+    if archive::exists(connection)?
+        && let Some(tombstone) = tombstones::find(connection, channel, first)?
+    {
+        return Ok(tombstone.range.high >= range.high);
+    }
+    let select = "SELECT 1 FROM deletion WHERE channel = ? AND server = ? AND low = ? AND high = ?";
+    let values = (
+        &**channel,
+        range.server as i64,
+        range.low as i64,
+        range.high as i64,
+    );
+    Ok(connection.prepare_cached(select)?.exists(values)?)
+}

@@ -1,0 +1,379 @@
+//! Makes a verified copy of a history file and its payloads, while a server may be using them. The copy shares no file
+//! with the original.
+
+use std::fs::{self, DirBuilder, File};
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
+use std::path::Path;
+
+use mles_common::io::file::with_suffix;
+use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
+use rusqlite::Connection;
+use rustix::io::Errno;
+
+use super::check::{Checked, Inspection};
+use crate::history::archive::files::unless_missing;
+use crate::history::archive::payload_file::{Flaw, PayloadFile, Verdict};
+use crate::history::archive::{self, folder_of};
+use crate::history::database::{PAGE_SIZE, Trouble, connect, number, vacuum};
+use crate::history::location::{directory_of, lock_of, log_of};
+use crate::history::platform::Machine;
+use crate::history::progress::{OnProgress, Progress};
+use crate::history::salvage::Replacement;
+use crate::history::wal;
+
+/// Limit on the payload files that a report names.
+const NAMED_MAX: usize = 20;
+
+const NO_ROOM: &str = "the disk has too little free space";
+
+pub(crate) struct Snapshot<'a> {
+    pub(crate) original: &'a Path,
+    /// An absolute path in a directory that the caller removes after an error.
+    pub(crate) copy: &'a Path,
+    /// An earlier copy, whose intact payloads are linked instead of written again.
+    pub(crate) previous: Option<&'a Path>,
+    /// The bytes that must stay free on the disk of the copy.
+    pub(crate) reserve: u64,
+    pub(crate) progress: OnProgress<'a>,
+}
+
+/// What a copy contains, and what it lacks.
+#[derive(Default)]
+pub(crate) struct Copied {
+    pub(crate) checked: Checked,
+    /// The damage in the original database, if the copy is a salvage.
+    pub(crate) salvaged: Option<String>,
+    lost_payloads: u64,
+    first_lost: Vec<String>,
+}
+
+impl Copied {
+    /// One line for each kind of damage in the original.
+    pub(crate) fn damage(&self, original: &Path) -> Vec<String> {
+        let folder = folder_of(original);
+        let folder = folder.display();
+        let named = self.first_lost.join(", ");
+        let payloads = match self.lost_payloads {
+            0 => None,
+            1 => Some(format!(
+                "1 payload file in '{folder}' is missing or damaged: {named}"
+            )),
+            count => Some(format!(
+                "{count} payload files in '{folder}' are missing or damaged, including {named}"
+            )),
+        };
+        let database = self.salvaged.iter().map(|why| {
+            format!(
+                "'{}' is damaged, so messages may be missing: {why}",
+                original.display()
+            )
+        });
+        database.chain(payloads).collect()
+    }
+}
+
+impl Snapshot<'_> {
+    /// Leaves out damaged payloads, but fails if the database is damaged.
+    pub(crate) fn write(&self) -> Result<Copied, Trouble> {
+        wal::check(self.original)?;
+        let original = super::open(self.original)?;
+        let size = vacuum::used_bytes(&original)?;
+        self.require_room(size)?;
+        create_private(self.copy)?;
+        (self.progress)(Progress::of_file(
+            "Copying messages",
+            self.copy.to_owned(),
+            size,
+        ));
+        original.execute("VACUUM INTO ?", [self.uri_of_copy()])?;
+        self.complete(Some(&original))
+    }
+
+    /// Copies what is readable, even of a damaged database.
+    pub(crate) fn write_or_salvage(&self) -> Result<Copied, Trouble> {
+        let why = match self.write() {
+            Err(Trouble::Damaged(why)) => why,
+            written => return written,
+        };
+        unless_missing(fs::remove_dir_all(folder_of(self.copy)))?;
+        unless_missing(fs::remove_file(self.copy))?;
+        self.salvage()?;
+        Ok(Copied {
+            salvaged: Some(why),
+            ..self.complete(None)?
+        })
+    }
+
+    /// Nobody else uses the copy, and the locks of SQLite fail on some network disks.
+    fn uri_of_copy(&self) -> String {
+        let path = percent_encode(self.copy.as_os_str().as_bytes(), NON_ALPHANUMERIC);
+        format!("file:{path}?nolock=1")
+    }
+
+    fn require_room(&self, bytes: u64) -> Result<(), Trouble> {
+        let disk = rustix::fs::statvfs(directory_of(self.copy)).map_err(io::Error::from)?;
+        let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+        // Some network disks report no size.
+        if disk.f_blocks == 0 || free >= bytes + self.reserve {
+            return Ok(());
+        }
+        Err(Trouble::Passing(match self.reserve >> 20 {
+            0 => NO_ROOM.to_owned(),
+            reserve => format!("{NO_ROOM}, because {reserve} MiB must remain for the archive"),
+        }))
+    }
+
+    /// A salvage replaces its file, so it gets a raw copy of the original.
+    fn salvage(&self) -> Result<(), Trouble> {
+        (self.progress)(Progress::begin("Salvaging messages"));
+        let workshop = with_suffix(self.copy, "-raw");
+        create_private_folder(&workshop)?;
+        let raw = workshop.join("history.db");
+        if folder_of(self.original).exists() {
+            create_private_folder(&folder_of(&raw))?;
+        }
+        let database = File::open(self.original)?;
+        self.require_room(2 * database.metadata()?.len())?;
+        // While this transaction lasts, a server keeps every page that it changes in the log.
+        let reader = super::open(self.original).inspect(|reader| {
+            drop(reader.execute_batch("BEGIN; PRAGMA schema_version"));
+        });
+        copy_readable(&database, &raw)?;
+        for part_of in [lock_of, log_of] {
+            if let Some(part) = unless_missing(File::open(part_of(self.original)))? {
+                copy_readable(&part, &part_of(&raw))?;
+            }
+        }
+        drop(reader);
+        let machine = Machine::default();
+        let mut replacement = Replacement::create(&raw, &machine)?;
+        replacement.fill(&File::open(&raw)?, machine.unix())?;
+        replacement.install()?;
+        fs::rename(raw, self.copy)?;
+        Ok(fs::remove_dir_all(workshop)?)
+    }
+
+    /// Adds the payloads to the copied database, and verifies both.
+    fn complete(&self, original: Option<&Connection>) -> Result<Copied, Trouble> {
+        let copy = connect(Path::new(&self.uri_of_copy()))?;
+        copy.execute_batch("PRAGMA temp_store = MEMORY")?;
+        let mut copied = Copied::default();
+        if archive::exists(&copy)? {
+            let transaction = copy.unchecked_transaction()?;
+            copied = self.copy_payloads(&copy, original)?;
+            transaction.commit()?;
+        }
+        sync_and_uncache(&File::open(self.copy)?)?;
+        let inspection = Inspection::of(&copy, &folder_of(self.copy), self.progress)?;
+        if let Some(problem) = inspection.checked.problems.first() {
+            return Err(Trouble::Damaged(problem.clone()));
+        }
+        if let Some(payload) = inspection.lost.first() {
+            let why = format!(
+                "the disk has damaged the copy of the payload {}",
+                payload.file.name()
+            );
+            return Err(Trouble::Passing(why));
+        }
+        copied.checked = inspection.checked;
+        Ok(copied)
+    }
+
+    fn copy_payloads(
+        &self,
+        copy: &Connection,
+        original: Option<&Connection>,
+    ) -> Result<Copied, Trouble> {
+        let total = number(copy, "SELECT count(has_file) FROM archived")? as u64;
+        let folder = folder_of(self.copy);
+        create_private_folder(&folder)?;
+        let mut copied = Copied::default();
+        let mut done = 0;
+        PayloadFile::for_each(copy, |payload| {
+            (self.progress)(Progress::part("Copying photos and files", done, total));
+            done += 1;
+            let flaw = match self.copy_payload(payload)? {
+                Ok(_) if payload.is_lost => return payload.mark_returned(copy),
+                Ok(checksum) => return payload.add_checksum(copy, checksum),
+                // The server has given this file up, or has never stored it.
+                Err(Flaw::Missing) if payload.is_lost => return Ok(()),
+                Err(flaw) => flaw,
+            };
+            if let Some(original) = original.filter(|_| !payload.is_lost)
+                && PayloadFile::find_even_if_lost(original, payload.id)?.is_none()
+            {
+                // A running server has removed the payload since the database was copied.
+                return payload.mark_removed(copy);
+            }
+            copied.lost_payloads += 1;
+            if copied.first_lost.len() < NAMED_MAX {
+                let select = "SELECT ifnull((SELECT name FROM kept WHERE id = ?), '')";
+                let channel: String = copy.query_row(select, [payload.id.0], |row| row.get(0))?;
+                copied
+                    .first_lost
+                    .push(format!("{} of {channel:?} ({flaw})", payload.id.name()));
+            }
+            if payload.is_lost {
+                return Ok(());
+            }
+            payload.mark_lost(copy)
+        })?;
+        sync_folder(&folder)?;
+        Ok(copied)
+    }
+
+    /// The previous copy can also supply a payload that the original has lost since.
+    fn copy_payload(&self, mut payload: PayloadFile) -> Result<Verdict, Trouble> {
+        let mut source = folder_of(self.original);
+        let target = folder_of(self.copy).join(payload.id.name());
+        if let Some(previous) = self.previous.map(folder_of) {
+            if payload.checksum.is_none() {
+                payload.checksum = payload.verify(&source)?.ok();
+            }
+            if let Ok(checksum) = payload.verify(&previous)? {
+                if fs::hard_link(previous.join(payload.id.name()), &target).is_ok() {
+                    return Ok(Ok(checksum));
+                }
+                source = previous;
+            }
+        }
+        if let Err(flaw) = payload.open_unverified(&source)? {
+            return Ok(Err(flaw));
+        }
+        self.require_room(payload.size)?;
+        let mut file = create_private(&target)?;
+        let verdict = payload.copy(&source, &mut file)?;
+        match verdict {
+            Ok(_) => sync_and_uncache(&file)?,
+            Err(_) => fs::remove_file(target)?,
+        }
+        Ok(verdict)
+    }
+}
+
+/// Whether an error says that the disk is full, in our words or in those of SQLite or the system.
+pub(crate) fn lacks_room(error: &str) -> bool {
+    [
+        NO_ROOM,
+        "disk is full",
+        &Errno::NOSPC.to_string(),
+        &Errno::DQUOT.to_string(),
+    ]
+    .iter()
+    .any(|words| error.contains(words))
+}
+
+/// Unreadable pages become zeros.
+fn copy_readable(from: &File, to: &Path) -> io::Result<()> {
+    let to = create_private(to)?;
+    let length = from.metadata()?.len();
+    to.set_len(length)?;
+    let mut page = [0; PAGE_SIZE as usize];
+    for offset in (0..length).step_by(page.len()) {
+        let count = from.read_at(&mut page, offset).unwrap_or(0);
+        to.write_all_at(&page[..count], offset)?;
+    }
+    Ok(())
+}
+
+/// Creates a new file that only this user can read.
+pub(crate) fn create_private(path: &Path) -> io::Result<File> {
+    File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)
+}
+
+/// Also creates the missing folders above it.
+pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(path)
+}
+
+/// A verification then reads what the disk has stored, and not the kernel's cache.
+pub(crate) fn sync_and_uncache(file: &File) -> io::Result<()> {
+    file.sync_all()?;
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
+    Ok(())
+}
+
+pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
+    match rustix::fs::fsync(File::open(path)?) {
+        // Some network disks can't sync a folder.
+        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_dir::TestDir;
+
+    /// It contains one photo.
+    const SAMPLE: &str = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../tests/black-box/tests/archive/backup-by-hand/history.db"
+    );
+
+    fn write(
+        original: &Path,
+        copy: &Path,
+        reserve: u64,
+        progress: OnProgress<'_>,
+    ) -> Result<Copied, Trouble> {
+        Snapshot {
+            original,
+            copy,
+            previous: None,
+            reserve,
+            progress,
+        }
+        .write()
+    }
+
+    #[test]
+    fn a_payload_that_a_limit_removes_meanwhile_is_not_lost() {
+        let folder = TestDir::new();
+        let [original, copy] = ["original?", "copy #1"].map(|name| folder.path().join(name));
+        assert_eq!(
+            write(SAMPLE.as_ref(), &original, 0, &drop)
+                .unwrap()
+                .checked
+                .files,
+            1
+        );
+        let remove = |progress: Progress| {
+            if progress.stage() == "Copying photos and files" {
+                connect(&original)
+                    .unwrap()
+                    .execute("UPDATE archived SET has_file = NULL", [])
+                    .unwrap();
+                fs::remove_dir_all(folder_of(&original)).unwrap();
+            }
+        };
+        assert!(
+            write(&original, &copy, 0, &remove)
+                .unwrap()
+                .damage(&original)
+                .is_empty()
+        );
+        let checked = super::super::check::check(&copy, &drop).unwrap();
+        assert_eq!(
+            (checked.archived, checked.files, checked.warning()),
+            (3, 0, None)
+        );
+        assert!(checked.problems.is_empty());
+    }
+
+    #[test]
+    fn the_reserve_stays_free() {
+        let folder = TestDir::new();
+        let copy = folder.path().join("copy");
+        let refusal = write(SAMPLE.as_ref(), &copy, 1 << 60, &drop).err().unwrap();
+        assert!(refusal.to_string().contains("must remain for the archive") && !copy.exists());
+    }
+}

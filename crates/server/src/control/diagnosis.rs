@@ -19,7 +19,7 @@ use super::status::{
     ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, KeyStatus,
     PeerStatus, Problem, PushStatus, Status,
 };
-use crate::history::location::directory_of;
+use crate::history::location::{directory_of, folder_of};
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::observe::refusals::Cause;
@@ -194,8 +194,16 @@ impl Operator {
             let text = "The disk has slowed senders for over a minute. Run 'mles who' to find the busiest.";
             status.warn("disk_slow", text);
         }
-        if let Ok(disk) = rustix::fs::statvfs(directory_of(path)) {
-            status.history.disk_free_bytes = Some(disk.f_bavail.saturating_mul(disk.f_frsize));
+        status.history.disk_free_bytes = report.free_bytes;
+        status.history.files_disk_free_bytes = report.files_free_bytes;
+        let mut places = vec![("the history file", directory_of(path))];
+        if report.files_free_bytes.is_some() {
+            places.push(("the photos and files", folder_of(path)));
+        }
+        for (contents, folder) in places {
+            let Ok(disk) = rustix::fs::statvfs(folder) else {
+                continue;
+            };
             // As in df, blocks that are reserved for root count neither way.
             let used = disk.f_blocks.saturating_sub(disk.f_bfree);
             if is_nearly_full(used, used.saturating_add(disk.f_bavail)) {
@@ -204,7 +212,7 @@ impl Operator {
                     true => "Free some space, or lower --keep-bytes.",
                     false => "Most of that is not the archive, so remove other files.",
                 };
-                let text = format!("The disk of the history file is more than 90 % full. {remedy}");
+                let text = format!("The disk of {contents} is more than 90 % full. {remedy}");
                 status.warn("disk_high", text);
             }
         }

@@ -191,4 +191,6 @@ fn a_separate_disk_for_payloads_is_watched(binary: &Binary) {
     until("the photo counts as missing", || {
         site.status(&server)["archive"]["missing_payloads"] == 1
     });
+    let status = site.status(&server);
+    assert_eq!(status["history"]["files_disk_free_bytes"], 1 << 20);
 }

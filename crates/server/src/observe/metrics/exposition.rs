@@ -50,6 +50,9 @@ impl Snapshot {
             if let Some(archive) = &storage.health.archive {
                 text.single("mles_archive_bytes", "Size of the kept channels, including large payloads.", archive.bytes);
                 text.single("mles_archive_limit_bytes", "The limit on the size of the archive (--keep-bytes).", archive.limit);
+                if let Some(free) = storage.files_free_bytes.or(storage.free_bytes) {
+                    text.single("mles_archive_disk_free_bytes", "Free space on the disk of the archive's payload files.", free);
+                }
                 text.single("mles_archive_holes", "Places where the archive lacks messages that have not expired.", archive.holes);
                 text.single("mles_archive_missing_payloads", "Archived messages whose payload files are missing.", archive.missing_payloads);
                 let repairs = self.node.repairs.iter();

@@ -149,6 +149,10 @@ impl<'a> Driver<'a> {
                         Some(meter) if why == CloseReason::Denied(Denial::Blocked) => {
                             meter.count_blocked()
                         }
+                        Some(meter) if why == CloseReason::Denied(Denial::TooManyFeeds) => {
+                            meter.count_close(why.closing());
+                            crate::observe::refusals::Cause::Feeds.count();
+                        }
                         Some(meter) => meter.count_close(why.closing()),
                         None => {}
                     }

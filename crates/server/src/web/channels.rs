@@ -406,6 +406,7 @@ fn denied(denial: Denial) -> Response {
         Denial::UnknownKey => "The key is wrong: send all of it, and percent-encode it in ?key=.",
         Denial::Expired => "This key has expired: ask for a new one.",
         Denial::TooManyFeeds => {
+            crate::observe::refusals::Cause::Feeds.count();
             let sentence = "The server has too many different feeds: try again in a minute.";
             return Response::text(503, sentence).with("Retry-After", "60");
         }

@@ -9,13 +9,14 @@ use rustix::fs::{FlockOperation, fcntl_lock, flock};
 use rustix::io::Errno;
 
 use crate::history::database::Trouble;
-use crate::history::location::{explain, lock_of};
+use crate::history::location::{explain, lock_of, log_of};
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
 pub(crate) struct Lock {
     /// `…-lock`, beside the database.
-    _own: File,
+    own: File,
+    log: PathBuf,
     /// The same beside a symbolic link to the database, where earlier versions have their lock.
     _beside_link: Option<File>,
     pub(crate) database: File,
@@ -44,7 +45,8 @@ impl Lock {
             let _ = flock(&database, FlockOperation::Unlock);
         }
         Ok(Self {
-            _own: own,
+            own,
+            log: log_of(path),
             _beside_link: beside_link,
             database,
             unsupported,
@@ -59,6 +61,15 @@ impl Lock {
             let lock = file.and_then(|file| lock(&file, FlockOperation::NonBlockingLockShared));
             matches!(lock, Err(Trouble::InUse))
         })
+    }
+}
+
+impl Drop for Lock {
+    /// The record of synced frames ends with its log. An earlier version may write the next log, and keeps no record.
+    fn drop(&mut self) {
+        if matches!(self.log.try_exists(), Ok(false)) {
+            let _ = self.own.set_len(0);
+        }
     }
 }
 

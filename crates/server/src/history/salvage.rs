@@ -136,7 +136,12 @@ impl Replacement {
         // Without the trusted time, wrong dates would stay. Its row can outlast the table's definition.
         target.execute_batch(database::dates::TABLE)?;
         let damage = source.copy_to(&target)?;
-        if damage.contains_key("deleting") {
+        if source.has_damaged_log() {
+            tracing::warn!(
+                "--history-file: the damaged log may have contained the latest deletions, so repeat those"
+            );
+        }
+        if damage.contains_key("deleting") || source.has_damaged_log() {
             target.execute_batch("DELETE FROM deleting; INSERT INTO deleting (channel, server, low, high) SELECT channel, server, low, high FROM tombstone")?;
         }
         // In the damaged file, a deletion may not have found its rows.

@@ -116,8 +116,8 @@ impl Log {
             }
             good_frames += 1;
         }
-        // A file without a header and without frames is a new log.
-        let has_begun = intact.is_some() || good_frames > 0;
+        // SQLite syncs the header of a new log before it writes a frame.
+        let has_begun = intact.is_some() || length > HEADER as u64;
         log.is_damaged |= has_begun && Some(good_frames) < synced_frames;
         log
     }
@@ -233,7 +233,8 @@ mod tests {
             assert_eq!(is_damage_at(&log, offset), offset < synced, "{offset}");
         }
         assert!(is_damage(&log[..synced - 1]));
-        for after_power_cut in [&log[..synced], &[], &[0; 5000], &log] {
+        assert!(is_damage(&vec![0; synced]));
+        for after_power_cut in [&log[..synced], &[], &[0; HEADER], &log] {
             assert!(!is_damage(after_power_cut));
         }
 
@@ -244,5 +245,10 @@ mod tests {
         // Earlier versions leave no record.
         fs::write(lock_of(&path), "").unwrap();
         assert!(is_damage_at(&log, 100));
+        // An earlier version may use the file next.
+        database.flusher.sync_log().unwrap();
+        assert!(Synced::read(&path).is_some());
+        drop((connection, database));
+        assert!(Synced::read(&path).is_none());
     }
 }

@@ -283,11 +283,12 @@ impl Inbound {
     }
 
     /// The incomplete message, if it is known to be large.
-    pub(crate) fn large_arrival(&self) -> Option<Arrival> {
+    pub(crate) fn large_arrival(&self, is_relayed: bool) -> Option<Arrival> {
         let arrival = Arrival {
             received: self.reader.received(),
             length: self.reader.announced(),
             most: self.reader.max_message(),
+            is_relayed,
             is_paused: self.is_throttled,
         };
         let is_large = arrival.length.unwrap_or(arrival.received) > SMALL_MESSAGE;

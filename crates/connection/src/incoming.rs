@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 use mles_sansio::{ConnId, Event, Fault};
@@ -93,6 +93,10 @@ impl IncomingBudget {
 
     pub(crate) fn outboxes(&self) -> Option<usize> {
         lock(&self.0).outboxes
+    }
+
+    pub(crate) fn longest_wait(&self) -> Duration {
+        lock(&self.0).turns.longest_wait(Instant::now())
     }
 
     pub(crate) fn set_limit(&self, bytes: usize) {

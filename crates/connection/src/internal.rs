@@ -51,3 +51,9 @@ const SMALL_MESSAGES_MIN: usize = 2 << 20;
 pub fn resize_budget(budget: &IncomingBudget, bytes: usize) {
     budget.set_limit(bytes);
 }
+
+/// How long the oldest waiting message has waited for room.
+#[must_use]
+pub fn longest_wait(budget: &IncomingBudget) -> std::time::Duration {
+    budget.longest_wait()
+}

@@ -23,6 +23,8 @@ pub(crate) struct Session<S> {
     pub(crate) is_shutting_down: bool,
     /// This server is a client of the other end.
     pub(crate) is_bridge: bool,
+    /// The other end is a peer or a bridged server, or has dialed like a peer.
+    pub(crate) may_be_server: bool,
     pub(crate) transport: Transport<S>,
     pub(crate) inbound: Inbound,
     /// If the client reads over plain HTTP.
@@ -67,6 +69,7 @@ impl<S: Socket> Session<S> {
             denial: None,
             is_shutting_down: false,
             is_bridge: false,
+            may_be_server: false,
             inbound,
             reader,
             transport,

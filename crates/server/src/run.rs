@@ -246,7 +246,7 @@ impl Server {
             &acceptors,
             signals.is_none(),
             (&admission, &meter),
-            incoming,
+            incoming.clone(),
             inbox,
         ));
         let restarter = (is_program && startup::LOADED.get().is_some())
@@ -264,6 +264,7 @@ impl Server {
                 http_senders,
                 meter: meter.clone(),
                 admission: admission.clone(),
+                incoming,
                 watchers: watchers.clone(),
                 settings,
                 addresses,

@@ -67,7 +67,7 @@ impl<S: Socket> Connections<S> {
         let reservation = reservations
             .entry(conn)
             .or_insert_with(|| budget.for_session(conn));
-        let evictions = match inbound.large_arrival() {
+        let evictions = match inbound.large_arrival(session.may_be_server) {
             Some(arrival) => reservation.ask(arrival),
             None => reservation.resize(inbound.buffered(), false),
         };

@@ -35,6 +35,8 @@ pub struct Arrival {
     pub most: usize,
     /// Whether the server has stopped reading for another reason than memory.
     pub is_paused: bool,
+    /// Whether it comes from another server, whose connection carries many channels and tolerates no long wait.
+    pub is_relayed: bool,
 }
 
 #[derive(Debug)]
@@ -55,6 +57,8 @@ struct Message {
     /// The most room that it can need.
     size: usize,
     is_announced: bool,
+    /// Relayed messages together may exceed the capacity by one largest message, so they never wait for clients.
+    overdraft: Option<usize>,
     state: State,
 }
 
@@ -62,6 +66,7 @@ struct Message {
 enum State {
     Waiting {
         received: usize,
+        since: Instant,
     },
     Reading {
         since: Instant,
@@ -89,6 +94,7 @@ impl Message {
             room,
             size: room,
             is_announced: true,
+            overdraft: None,
             state: State::Resting,
         }
     }
@@ -144,8 +150,14 @@ impl Turns {
         let was_waiting = message.is_waiting();
         message.size = arrival.length.unwrap_or(arrival.most).min(self.capacity);
         message.is_announced = arrival.length.is_some();
+        message.overdraft = arrival.is_relayed.then_some(arrival.most);
+        let lacks_room = received >= message.room && message.rest() > 0;
         message.state = match message.state {
-            _ if received >= message.room && message.rest() > 0 => State::Waiting { received },
+            State::Waiting { since, .. } if lacks_room => State::Waiting { received, since },
+            _ if lacks_room => State::Waiting {
+                received,
+                since: now,
+            },
             _ if arrival.is_paused => State::Resting,
             State::Reading { expected, .. } if received < expected => message.state,
             State::Reading { since, .. } => State::reading(since, received, now),
@@ -171,6 +183,14 @@ impl Turns {
         self.messages.get(&ticket).is_some_and(Message::is_waiting)
     }
 
+    pub(super) fn longest_wait(&self, now: Instant) -> Duration {
+        let waits = self.messages.values().map(|message| match message.state {
+            State::Waiting { since, .. } => now.saturating_duration_since(since),
+            State::Reading { .. } | State::Resting => Duration::ZERO,
+        });
+        waits.max().unwrap_or_default()
+    }
+
     /// Counts a complete message, even above the limit.
     pub(super) fn hold(&mut self, ticket: ConnId, bytes: usize) {
         self.remove(ticket);
@@ -193,8 +213,16 @@ impl Turns {
                 .filter_map(|message| message.claim(now)),
         );
         for message in self.messages.values_mut() {
-            if let State::Waiting { received } = message.state
-                && message.fits(self.limit.saturating_sub(self.used), &claims)
+            if let State::Waiting { received, .. } = message.state
+                && match message.overdraft {
+                    Some(extra) => message.fits(
+                        self.capacity
+                            .saturating_add(extra)
+                            .saturating_sub(self.used),
+                        &[],
+                    ),
+                    None => message.fits(self.limit.saturating_sub(self.used), &claims),
+                }
             {
                 let room = message
                     .size

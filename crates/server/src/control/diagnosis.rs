@@ -30,6 +30,9 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 /// A sender that is slowed for longer causes a warning.
 const SLOWED_LONG: Duration = Duration::from_secs(60);
 
+/// A message that waits longer for memory causes a warning.
+const LONG_WAIT: Duration = Duration::from_secs(10);
+
 /// A refusal causes a warning for this long.
 const RECENT: Duration = Duration::from_secs(600);
 
@@ -140,6 +143,10 @@ impl Operator {
                 "memory_above_limit",
                 format!("--memory is too high; {warning}."),
             );
+        }
+        if mles_connection::internal::longest_wait(&self.incoming) > LONG_WAIT {
+            let text = "A large message has waited for memory for over 10 s. If that happens often, raise --memory.";
+            status.warn("uploads_waiting", text);
         }
         let refusal = self.admission.last_refusal();
         if let Some((at, why)) = refusal.filter(|(at, _)| at.elapsed() < RECENT) {

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::network::Network;
 use mles_connection::admission::Admission;
+use mles_connection::incoming::IncomingBudget;
 use mles_sansio::control::{self, BLOCKS_MAX, Filter};
 use mles_sansio::{HEADER_MAX, Name, Source};
 use serde::Serialize;
@@ -38,6 +39,7 @@ pub(crate) struct Operator {
     pub(crate) http_senders: Arc<HttpSenders>,
     pub(crate) meter: Arc<Meter>,
     pub(crate) admission: Arc<Admission>,
+    pub(crate) incoming: IncomingBudget,
     pub(crate) watchers: Watchers,
     /// The settings in use.
     pub(crate) settings: Settings,

@@ -39,6 +39,7 @@ impl Server {
             length: Some(length),
             most: MOST,
             is_paused: false,
+            is_relayed: false,
         };
         self.senders.entry(ConnId(ticket)).or_insert(Sender {
             arrival,
@@ -50,6 +51,11 @@ impl Server {
 
     fn run(&mut self, seconds: u32) {
         const TICKS: u32 = 50;
+        let has_link = self
+            .senders
+            .values()
+            .any(|sender| sender.arrival.is_relayed);
+        let overdraft = if has_link { MOST } else { 0 };
         for _ in 0..seconds * TICKS {
             self.now += SECOND / TICKS;
             self.senders.retain(|&ticket, sender| {
@@ -58,7 +64,7 @@ impl Server {
                 }
                 let evicted = self.turns.update(self.now, ticket, sender.arrival);
                 self.evicted.extend(evicted.iter().map(|ticket| ticket.0));
-                assert!(self.turns.used <= 2 * MOST);
+                assert!(self.turns.used <= 2 * MOST + overdraft);
                 if !self.turns.is_waiting(ticket) {
                     let sent = sender.arrival.received + sender.bytes_per_second / TICKS as usize;
                     sender.arrival.received =
@@ -152,4 +158,18 @@ fn a_trickle_is_a_stall_but_a_pause_of_the_server_is_not() {
     server.start(2, MOST, 8 * MIB);
     server.run(4);
     assert_eq!((server.evicted, server.arrived), (vec![1], vec![2]));
+}
+
+#[test]
+fn a_relayed_message_does_not_wait_for_slow_clients() {
+    let mut server = Server::new();
+    for ticket in [1, 2] {
+        server.start(ticket, MOST, 10_000).arrival.received = MOST - MIB;
+        server.run(2);
+    }
+    server.start(3, MOST, 10 * MIB);
+    server.start(4, 3 * MIB, 10 * MIB).arrival.is_relayed = true;
+    server.run(5);
+    assert_eq!((server.arrived, server.evicted), (vec![4], vec![]));
+    assert!(server.turns.longest_wait(server.now) > 4 * SECOND);
 }

@@ -137,6 +137,7 @@ fn overfill_backlog(budgets: Option<Budgets>, incoming: &IncomingBudget, message
             length: Some(bytes),
             most: MESSAGE,
             is_paused: false,
+            is_relayed: false,
         };
         assert!(upload.ask(arrival).is_empty() && upload.check().is_ok());
         upload.spare().is_some()

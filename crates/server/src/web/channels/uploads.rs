@@ -113,6 +113,7 @@ impl Uploads {
                 length: length.map(|length| length as usize),
                 most: self.max_message as usize,
                 is_paused: false,
+                is_relayed: false,
             };
             wait_for_room(reservation, arrival, socket, inbox)?;
             let mut body = Evictable {

@@ -54,8 +54,8 @@ pub(super) struct Options {
     )]
     name: Option<String>,
 
-    /// Replace the address of an existing server with DOMAIN, and change nothing else. All keys
-    /// stay valid, but users need links with the new address.
+    /// Replace the address of an existing server with DOMAIN. All keys stay valid, but users need
+    /// links with the new address. Without --name, the first moderator's link is printed.
     #[arg(long, verbatim_doc_comment)]
     change_address: bool,
 

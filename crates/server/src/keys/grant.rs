@@ -31,7 +31,7 @@ pub(crate) struct Granted {
 
 impl KeyText<'_> {
     /// Adds the channels to each key that is valid at `unix`. A name is added even if a pattern already matches it,
-    /// because the chat page opens only named channels. Without `from`, that of the key's first line applies.
+    /// because the chat page opens only named channels.
     ///
     /// # Errors
     /// One line that says what to do.
@@ -42,6 +42,7 @@ impl KeyText<'_> {
                 rule.may_moderate,
                 rule.may_list,
                 rule.end,
+                grant.from.or(rule.from),
                 rule.name.clone(),
             )
         };

@@ -220,7 +220,9 @@ fn a_grant_hides_older_messages_or_says_that_it_does_not(binary: &Binary) {
     }
     host.run("grant anna -c xmas --from now")
         .assert_error("already lets anna read older messages of '*'");
-    let plain = host.run("grant guest -c garden");
+    host.run("grant guest -c garden")
+        .assert_error("choose one with --line");
+    let plain = host.run("grant guest -c garden --line 2");
     assert!(
         plain
             .stderr

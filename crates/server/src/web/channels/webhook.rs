@@ -24,7 +24,7 @@ const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
 
 /// The other fields of a message for Slack or Discord.
 const CHAT_FIELDS: &str = "allowed_mentions applied_tags as_user attachments avatar_url blocks channel components \
-    embeds flags icon_emoji icon_url link_names mrkdwn parse poll reply_broadcast response_type thread_name thread_ts \
+    embeds flags icon_emoji icon_url link_names metadata mrkdwn parse poll props reply_broadcast response_type thread_name thread_ts \
     tts unfurl_links unfurl_media username wait";
 
 pub(super) struct Webhook;

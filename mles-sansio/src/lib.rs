@@ -146,9 +146,10 @@
 //! the others. A replay does not count towards the limit ([L3.6](clauses#l36)).
 //!
 //! The node emits one [`Output::Broadcast`] for each message and group, however many members the
-//! group has. A channel has three groups: members that receive envelopes ([E1.3](clauses#e13)),
-//! members that may not read ([A5.2](clauses#a52)), and all others. [Feeds](feed) that read the same
-//! channels form a further group. A connection is in one group at most.
+//! group has. A channel has four groups: members that receive envelopes ([E1.3](clauses#e13)),
+//! members that also want stubs for live messages, members that may not read ([A5.2](clauses#a52)),
+//! and all others. [Feeds](feed) that read the same channels form a further group.
+//! A connection is in one group at most.
 //!
 //! ## Close
 //!

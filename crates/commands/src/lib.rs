@@ -17,12 +17,10 @@ use mles_server::config::{CommandConfig, Config, Settings, Task, variable_warnin
 #[cfg(feature = "history")]
 use mles_server::internal::progress;
 use mles_server::internal::terminal::{exit_code, say};
-use mles_server::internal::{qr_code, run_command, warn_of_unknown_zone};
+use mles_server::internal::{run_command, warn_of_unknown_zone};
 use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
-use qrcode::render::unicode::Dense1x2;
-use qrcode::{EcLevel, QrCode};
 
 mod channel_names;
 mod chat;
@@ -57,10 +55,6 @@ pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -
 /// Runs a command if the command line names one.
 fn run_command_or(server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
-    let _ = qr_code::ENCODER.set(|text| {
-        let code = QrCode::with_error_correction_level(text, EcLevel::L).ok()?;
-        Some(code.render::<Dense1x2>().build())
-    });
     run_command(run, control::run, history).unwrap_or_else(server)
 }
 

@@ -3,7 +3,7 @@
 pub use crate::cli::history::HistoryRequest;
 pub use crate::cli::invite::KeysToReplace;
 pub use crate::cli::run_command;
-pub use crate::cli::shared::{key_file, locked_file, progress, qr_code, terminal};
+pub use crate::cli::shared::{key_file, locked_file, progress, terminal};
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::has_label;
 #[cfg(feature = "history")]

@@ -13,7 +13,7 @@ pub mod key_file;
 pub(crate) mod key_file_location;
 pub mod locked_file;
 pub mod progress;
-pub mod qr_code;
+pub(crate) mod qr_code;
 pub(crate) mod server_location;
 pub mod terminal;
 pub(crate) mod unit;

@@ -1,14 +1,12 @@
 //! Shows a link as a QR code, for a phone's camera.
 
 use std::io::{self, IsTerminal, Write};
-use std::sync::OnceLock;
 
 use mles_common::client::link::Link;
+use qrcode::render::unicode::Dense1x2;
+use qrcode::{EcLevel, QrCode};
 
 use super::terminal::{one_line, say};
-
-/// Draws a text as a QR code, unless it is too long. The program sets this, so that the library needs no encoder.
-pub static ENCODER: OnceLock<fn(&str) -> Option<String>> = OnceLock::new();
 
 /// Scanners expect dark on light, whatever the terminal's theme is.
 const BLACK_ON_WHITE: &str = "\x1b[38;5;16;48;5;231m";
@@ -22,10 +20,11 @@ pub(crate) fn show(link: &Link, notes: &[String], instead: Option<&str>) {
         return notes.iter().for_each(|note| say(note));
     }
     let link = link.reveal();
-    let Some(picture) = ENCODER.get().and_then(|encode| encode(&link)) else {
+    let Ok(code) = QrCode::with_error_correction_level(&link, EcLevel::L) else {
         notes.iter().for_each(|note| say(note));
         return say("The link is too long for a QR code.");
     };
+    let picture = code.render::<Dense1x2>().build();
     let notes = Vec::from_iter(notes.iter().map(|note| one_line(note)));
     for line in Screen::measure().arrange(&link, &picture, notes, instead) {
         let _ = writeln!(io::stderr(), "{line}");

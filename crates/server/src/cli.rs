@@ -15,7 +15,7 @@ mod backup;
 mod channels;
 mod check_service;
 pub(crate) mod erase;
-mod grant;
+pub(crate) mod grant;
 pub(crate) mod history;
 pub(crate) mod invite;
 mod kick;

@@ -1,10 +1,13 @@
 //! For the other crates of Mles. These items can change in any version.
 
+pub use crate::cli::grant::GrantCommand;
 pub use crate::cli::history::HistoryRequest;
 pub use crate::cli::invite::KeysToReplace;
 pub use crate::cli::run_command;
+pub use crate::cli::setup::SetupCommand;
 pub use crate::cli::shared::{key_file, locked_file, progress, terminal};
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
+pub use crate::control::preview::Preview;
 pub use crate::control::preview::has_label;
 #[cfg(feature = "history")]
 pub use crate::history::contents::{
@@ -19,7 +22,9 @@ pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 #[cfg(feature = "history")]
 pub use crate::history::writer::{Next, Writer};
 pub use crate::keys::edit::KeyText;
+pub use crate::keys::grant::{Grant, Granted};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
+pub use crate::keys::replace::Replacement;
 pub use crate::time::warn_of_unknown_zone;
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics

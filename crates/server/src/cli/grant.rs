@@ -77,7 +77,8 @@ pub(super) struct Options {
 }
 
 /// What `mles grant` does.
-struct GrantCommand {
+#[derive(Debug)]
+pub struct GrantCommand {
     /// The key file.
     file: NamedFile,
     /// The key of the whole server, if this user can read it.
@@ -91,7 +92,7 @@ struct GrantCommand {
     settings: Settings,
 }
 
-fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<GrantCommand, Exit> {
+pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<GrantCommand, Exit> {
     let given: Options = arguments::parse_with_names(args, &["--channel", "-c"])?;
     let error = |line: &str| Exit::mistakes(&[line.to_owned()]);
     let labels = given.who.iter().flat_map(|list| channel_list::split(list));

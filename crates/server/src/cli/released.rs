@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use super::{Action, Arguments, erase, find, history, invite, secret};
+use super::{Action, Arguments, erase, find, grant, history, invite, secret, setup};
 use crate::config::{
     CommandConfig, ControlCommand, EraseCommand, Exit, HistoryCommand, Invitation, InviteCommand,
     SecretCommand,
@@ -120,5 +120,34 @@ impl HistoryCommand {
             )]));
         }
         Ok(request.map(|request| request.command))
+    }
+}
+
+impl grant::GrantCommand {
+    /// Like [`EraseCommand::load`].
+    pub fn load(
+        args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        load_if("grant", args, |args| {
+            grant::load(args, env, jiff::Timestamp::now())
+        })
+    }
+}
+
+impl setup::SetupCommand {
+    /// Like [`EraseCommand::load`].
+    pub fn load(
+        args: impl Iterator<Item = OsString>,
+        env: &dyn Fn(&str) -> Option<OsString>,
+    ) -> Result<Option<Self>, Exit> {
+        load_if("setup", args, |args| setup::load(args, env))
+    }
+}
+
+impl history::HistoryRequest {
+    /// Like [`EraseCommand::load`].
+    pub fn load(args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
+        load_if("history", args, history::load)
     }
 }

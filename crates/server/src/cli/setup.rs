@@ -70,7 +70,8 @@ pub(super) struct Options {
 }
 
 /// What `mles setup` does.
-struct SetupCommand {
+#[derive(Debug)]
+pub struct SetupCommand {
     /// The configuration file.
     path: PathBuf,
     /// Its present content, which is empty for a missing file.
@@ -91,7 +92,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     Ok(write::run(&load(args, env)?)?)
 }
 
-fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
     let given: Options = arguments::parse(args)?;
     let path = config_path(given.config, env)?;
     let installation = Installation::of(&path, env);

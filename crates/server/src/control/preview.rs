@@ -13,7 +13,7 @@ use crate::time;
 
 /// What `mles erase` would delete.
 #[derive(Debug)]
-pub(crate) struct Preview {
+pub struct Preview {
     /// For [`Client::erase`].
     pub(crate) matches: Matches,
     /// Lines for the operator. They can contain text from the server.

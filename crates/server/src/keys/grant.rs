@@ -8,7 +8,7 @@ use super::patterns::{describe, includes, overlap, write};
 
 /// The keys and the channels of `mles grant`.
 #[derive(Clone, Debug)]
-pub(crate) struct Grant {
+pub struct Grant {
     /// The labels of the keys.
     pub(crate) labels: Vec<String>,
     /// Selects one line.
@@ -20,7 +20,7 @@ pub(crate) struct Grant {
 }
 
 /// A key file in which keys have other channels.
-pub(crate) struct Granted {
+pub struct Granted {
     /// The new bytes of the file.
     pub(crate) content: Vec<u8>,
     /// The changed rules.
@@ -35,7 +35,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub(crate) fn grant(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+    pub fn grant(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
         let terms = |rule: &Rule| {
             (
                 rule.rights,
@@ -123,7 +123,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub(crate) fn take_away(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
+    pub fn take_away(&self, grant: &Grant, unix: u64) -> Result<Granted, String> {
         let mut selected = Vec::new();
         for who in &grant.labels {
             selected.extend(self.select_intact(who, grant.line)?);

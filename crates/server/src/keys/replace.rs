@@ -7,7 +7,7 @@ use mles_sansio::access::Rule;
 use super::edit::KeyText;
 
 /// A key file in which keys are replaced.
-pub(crate) struct Replacement {
+pub struct Replacement {
     /// The new bytes of the file.
     pub(crate) content: Vec<u8>,
     /// The lines of each new key.
@@ -21,7 +21,7 @@ impl KeyText<'_> {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub(crate) fn replace(
+    pub fn replace(
         &self,
         who: &str,
         line: Option<usize>,

@@ -89,6 +89,22 @@ function takeMarker(text, name, isValid) {
  * @returns {Alert}
  */
 export function readAlert(whole) {
+  const reference = readReference(whole);
+  const update = reference?.kind === 'correction' ? readParts(reference.text) : null;
+  return update !== null && hasSequenceId(update) ? update : readParts(whole);
+}
+
+/** @param {Alert} alert */
+function hasSequenceId({ tags }) {
+  const pieces = tags.map((tag) => /^sid~(?!:)(.*)/.exec(tag)?.[1] ?? '');
+  return /^[\w-]{1,64}$/.test(pieces.join(''));
+}
+
+/**
+ * @param {string} whole
+ * @returns {Alert}
+ */
+function readParts(whole) {
   const [beforePriority, priority] = takeMarker(whole, 'priority', isMarkedPriority);
   const [beforeTags, tags] = takeMarker(beforePriority, 'tags', isTagList);
   const [rest, link] = takeMarker(beforeTags, 'link', isLink);

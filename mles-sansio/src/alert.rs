@@ -18,6 +18,7 @@ use core::fmt;
 mod caption;
 mod fields;
 mod references;
+pub(crate) mod sequence;
 
 pub use caption::Captioned;
 pub use fields::{Fields, InvalidField};
@@ -111,12 +112,22 @@ pub struct Alert<'a> {
     /// An HTTP or HTTPS address.
     pub link: Option<&'a str>,
     tags: &'a str,
+    /// The id of the message that this alert updates.
+    corrected: Option<&'a str>,
 }
 
 impl<'a> Alert<'a> {
     /// Reads a text that follows the sender's name. This looks only at the ends of the text.
     #[must_use]
     pub fn parse(text: &'a str) -> Self {
+        let correction = references::split_reference(text, " (corrects");
+        let update = correction.map(|(rest, id)| Self::parse_parts(rest, Some(id)));
+        update
+            .filter(|alert| sequence::Version::of(alert).is_some())
+            .unwrap_or_else(|| Self::parse_parts(text, None))
+    }
+
+    fn parse_parts(text: &'a str, corrected: Option<&'a str>) -> Self {
         let mut rest = text;
         let marked = |name| {
             let mut written = Priority::ALL.into_iter();
@@ -135,6 +146,7 @@ impl<'a> Alert<'a> {
             priority: priority.unwrap_or_default(),
             link,
             tags: tags.unwrap_or_default(),
+            corrected,
         }
     }
 

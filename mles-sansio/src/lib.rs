@@ -274,6 +274,10 @@ pub mod history;
 /// For the other crates of Mles. These items can change in any version.
 #[doc(hidden)]
 pub mod internal {
+    /// Alerts that replace each other.
+    pub mod sequence {
+        pub use crate::alert::sequence::{Search, State, TAG_PREFIX, Version, substitute};
+    }
     pub use crate::api::parse_stored_sent;
     pub use crate::history::view::{
         Coverage, Found, Page, PageRequest, Queries, Resumption, View, Visitor,

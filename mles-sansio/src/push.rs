@@ -16,6 +16,7 @@ mod api;
 mod audience;
 mod message;
 mod services;
+mod slots;
 mod subscribers;
 
 pub use api::{Cause, Input, Output, Stored};
@@ -68,6 +69,19 @@ pub struct Preview {
     pub priority: Priority,
     /// The id of the message.
     pub id: EntryId,
+    /// The first message of the alert that this message updates. It is the sender's claim (N2.7).
+    pub replaces: Option<EntryId>,
+}
+
+impl Preview {
+    fn is_alarm(&self) -> bool {
+        self.priority >= Priority::High
+    }
+
+    /// Whether this is a later version of the same sender's alert.
+    fn updates(&self, earlier: &Self) -> bool {
+        self.uid == earlier.uid && self.replaces == Some(earlier.replaces.unwrap_or(earlier.id))
+    }
 }
 
 /// What a device is told.

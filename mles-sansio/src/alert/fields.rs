@@ -24,9 +24,9 @@ const CAPTION_TEXT_MAX: usize = 4096;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fields {
     title: String,
-    priority: Priority,
+    pub(super) priority: Priority,
     /// Separated by commas.
-    tags: String,
+    pub(super) tags: String,
     link: String,
 }
 

@@ -33,7 +33,7 @@ impl<'a> Reaction<'a> {
 }
 
 /// Splits a text that ends with a marker for a message into the part before the marker, and the id.
-fn split_reference<'a>(text: &'a str, opener: &str) -> Option<(&'a str, &'a str)> {
+pub(super) fn split_reference<'a>(text: &'a str, opener: &str) -> Option<(&'a str, &'a str)> {
     let (before, id) = split_marker(text)?;
     let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
     let is_id = EntryId::parse(id).is_some() || id.len() == 32 && id.bytes().all(is_digit);

@@ -3,9 +3,9 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::Preview;
 use super::message::Shown;
 use crate::api::{Instant, Name};
-use crate::history::IdRange;
 
 /// An allowance grows by one alarm in this time, up to `BURST`.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -52,7 +52,10 @@ impl Allowances {
             self.senders.push((sender.into(), Allowance::default()));
         }
         let allowance = known.map_or(&mut self.shared, |at| &mut self.senders[at].1);
-        allowance.waiting = Some(alarm);
+        // The end of one alarm never displaces another alarm.
+        if alarm.preview.is_alarm() || allowance.waiting.is_none() {
+            allowance.waiting = Some(alarm);
+        }
         allowance.take(now, false)
     }
 
@@ -69,11 +72,12 @@ impl Allowances {
         waiting.map(|it| it.ready_at()).min()
     }
 
-    pub(super) fn delete(&mut self, range: IdRange) {
+    /// Drops waiting alarms.
+    pub(super) fn cancel(&mut self, is_obsolete: impl Fn(&Preview) -> bool) {
         for allowance in self.all() {
             allowance
                 .waiting
-                .take_if(|it| range.contains(it.preview.id));
+                .take_if(|alarm| is_obsolete(&alarm.preview));
         }
     }
 

@@ -3,9 +3,9 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 
-use super::ALARM_SLOTS;
 use super::allowances::Allowances;
 use super::message::Shown;
+use super::slots::Slots;
 use crate::api::Name;
 use crate::history::IdRange;
 
@@ -22,8 +22,7 @@ pub(super) struct Audience {
     /// Endpoints that want only mentions, by the word that mentions them.
     pub(super) by_word: BTreeMap<String, BTreeSet<Name>>,
     pub(super) allowances: Allowances,
-    /// The slot of the last alarm.
-    pub(super) last_slot: u8,
+    pub(super) slots: Slots,
     /// The latest message, and the latest one of another person.
     latest: [Option<Shown>; 2],
 }
@@ -32,8 +31,7 @@ impl Audience {
     pub(super) fn new(since: u64) -> Self {
         Self {
             since,
-            // With a fixed first slot, each restart would replace the first alarm of the last run.
-            last_slot: (since % u64::from(ALARM_SLOTS)) as u8,
+            slots: Slots::new(since),
             ..Self::default()
         }
     }

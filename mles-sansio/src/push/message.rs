@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use super::Preview;
 use crate::Arc;
+use crate::alert::sequence::Version;
 use crate::alert::{self, Alert, Captioned, Priority, Reaction};
 use crate::api::{Entry, Kind};
 
@@ -55,8 +56,10 @@ impl Message {
             .map_or(0, |it| text.len() - it.len());
         let name: String = text.drain(..name_length).collect();
         let alert = Alert::parse(&text);
+        let update = Version::of(&alert).filter(|version| is_text && version.first.is_some());
         let manner = match alert.priority {
-            Priority::Min | Priority::Low => Manner::Silent, // N2.6
+            _ if update.as_ref().is_some_and(|update| update.is_calmed) => Manner::Alarm, // N2.7
+            Priority::Min | Priority::Low => Manner::Silent,                              // N2.6
             Priority::High | Priority::Urgent => Manner::Alarm,
             Priority::Default if is_text && Reaction::parse(&text).is_some() => Manner::Silent, // N2.6
             Priority::Default => Manner::Ordinary,
@@ -69,6 +72,7 @@ impl Message {
             title: alert.title.map(Into::into),
             priority: alert.priority,
             id: entry.id(),
+            replaces: update.and_then(|update| update.first),
         };
         let (preview, ts) = (Arc::new(preview), entry.ts);
         let shown = Shown { preview, ts };

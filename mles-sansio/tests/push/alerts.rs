@@ -143,3 +143,27 @@ fn a_device_that_ends_during_an_alarm_is_left_out() {
     host.wait(SECOND);
     assert_eq!(host.take().len(), 1029);
 }
+
+/// N2.7
+#[test]
+fn the_end_of_an_alarm_takes_its_slot_and_needs_no_allowance() {
+    let mut host = host();
+    let nas = host.join("nas", "room", "", &Value::Null);
+    let eve = host.join("eve", "room", "", &Value::Null);
+    let mut send = |conn, message: &str| {
+        host.event(text(conn, message));
+        match &host.last[..] {
+            [Output::Notify(sent)] => Some((sent.latest.id, sent.alarm_slot.unwrap())),
+            _ => None,
+        }
+    };
+    let alarms = Vec::from_iter((0..11).filter_map(|_| send(nas, "down (priority high)")));
+    let (id, slot) = alarms[5];
+    let end = format!("up (tags sid~a,sid~:calmed) (priority min) (corrects {id})");
+    assert_ne!(send(eve, &end).unwrap().1, slot);
+    assert_eq!(send(nas, &end).unwrap().1, slot);
+    assert_eq!(send(nas, &end), None, "an alarm ends only once");
+    host.take();
+    host.wait(MINUTE);
+    assert_eq!(host.take(), ["phone room nas: down (1)"]);
+}

@@ -82,6 +82,17 @@ def _escape(text: str) -> str:
 
 def read_alert(text: str) -> Alert:
     """Splits the text after the sender's name into the parts of an alert."""
+    rest, corrected = _remove_marker(text, "corrects", r"[0-9a-f]{12}\.[0-9]{1,16}|[0-9a-f]{32}")
+    parts = _read_parts(rest)
+    return parts if corrected is None or _has_sequence_id(parts) else _read_parts(text)
+
+
+def _has_sequence_id(parts: Alert) -> bool:
+    pieces = [tag.removeprefix("sid~") for tag in parts.tags if re.match("sid~(?!:)", tag)]
+    return re.fullmatch("[A-Za-z0-9_-]{1,64}", "".join(pieces)) is not None
+
+
+def _read_parts(text: str) -> Alert:
     text, priority = _remove_marker(text, "priority", "min|low|high|urgent")
     text, tags = _remove_marker(text, "tags", _TAGS)
     rest, link = _remove_marker(text, "link", _LINK)

@@ -51,6 +51,12 @@ def take_marker(text: str, name: str, is_valid: Callable[[str], bool]) -> tuple[
 
 
 def read(text: str) -> dict[str, Any]:
+    update = read_parts(take_marker(text, "corrects", is_id)[0])
+    sequence = "".join(tag[4:] for tag in update["tags"] if tag[:4] == "sid~" and tag[4:5] != ":")
+    return update if re.fullmatch(r"[A-Za-z0-9_-]{1,64}", sequence) else read_parts(text)
+
+
+def read_parts(text: str) -> dict[str, Any]:
     text, priority = take_marker(text, "priority", is_priority)
     text, tags = take_marker(text, "tags", are_tags)
     text, link = take_marker(text, "link", is_link)

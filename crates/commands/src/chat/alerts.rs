@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use mles_client::Envelope;
 use mles_sansio::Name;
 use mles_sansio::alert::{Alert, Priority, Reaction, mentions};
+use mles_sansio::internal::sequence::TAG_PREFIX;
 
 use super::{Chat, TypedCommand};
 use crate::show;
@@ -87,6 +88,7 @@ impl Chat {
         let text = (!alert.text.is_empty()).then(|| printable(alert.text));
         let tags = alert
             .tags()
+            .filter(|tag| !tag.starts_with(TAG_PREFIX))
             .map(|it| self.dim(&format!("#{}", printable(it))));
         let parts = [priority, title, separator, text].into_iter().flatten();
         Vec::from_iter(parts.chain(tags).chain(alert.link.map(printable))).join(" ")

@@ -38,6 +38,9 @@ pub(crate) fn plaintext(job: &Job) -> Vec<u8> {
         if let Some(alarm) = job.alarm() {
             object["id"] = alarm.id.to_string().into();
             object["priority"] = alarm.priority.name().into();
+            if let Some(first) = alarm.replaces {
+                object["replaces"] = first.to_string().into();
+            }
         }
         let text = object.to_string();
         if text.len() <= BODY_MAX - OVERHEAD || chars == 0 {

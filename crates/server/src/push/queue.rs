@@ -44,6 +44,7 @@ pub(crate) struct Alarm {
     pub(crate) id: EntryId,
     pub(crate) priority: Priority,
     pub(crate) slot: u8,
+    pub(crate) replaces: Option<EntryId>,
 }
 
 impl Job {
@@ -88,9 +89,12 @@ impl From<&Notification> for Job {
             uid: latest.uid.clone(),
             text: latest.text.clone(),
             title: latest.title.clone(),
-            alarm: notification
-                .alarm_slot
-                .map(|slot| Alarm { id, priority, slot }),
+            alarm: notification.alarm_slot.map(|slot| Alarm {
+                id,
+                priority,
+                slot,
+                replaces: latest.replaces,
+            }),
             count: notification.count,
             is_follow_up: notification.is_follow_up,
         };

@@ -130,7 +130,12 @@ fn an_alarm_is_not_replaced_and_ends_only_with_its_message() {
         if let Content::Message { alarm, .. } = &mut job.content {
             let id = mles_sansio::EntryId::parse(&format!("000000000001.{seq}")).unwrap();
             let (priority, slot) = (mles_sansio::alert::Priority::Urgent, seq);
-            *alarm = Some(super::queue::Alarm { id, priority, slot });
+            *alarm = Some(super::queue::Alarm {
+                id,
+                priority,
+                slot,
+                replaces: None,
+            });
         }
         job
     };

@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::history::IdRange;
 use crate::push::audience::person;
 use crate::push::message::Shown;
-use crate::push::{ALARM_SLOTS, Notification, Output};
+use crate::push::{Notification, Output};
 
 #[derive(Clone, Default, Hash)]
 pub(super) struct Alarms {
@@ -57,6 +57,13 @@ impl Subscribers {
         let Some(audience) = self.audiences.get_mut(&group) else {
             return;
         };
+        audience
+            .allowances
+            .cancel(|waiting| alarm.preview.updates(waiting));
+        // N2.7: the allowance for an alarm also covers its end.
+        if audience.slots.is_calmed_by(&alarm.preview) {
+            return self.start_alarms(group, Vec::from([alarm]));
+        }
         let sender = alarm.preview.uid.clone();
         let admitted = audience.allowances.admit(now, person(&sender), alarm);
         self.start_alarms(group, admitted.into_iter().collect());
@@ -71,11 +78,11 @@ impl Subscribers {
             let sender = person(&alarm.preview.uid);
             let others = audience.people.iter().filter(|(it, _)| ***it != *sender); // N2.7
             let endpoints = others.flat_map(|(_, it)| it).cloned().collect();
-            audience.last_slot = (audience.last_slot + 1) % ALARM_SLOTS;
+            let slot = audience.slots.take(&alarm.preview);
             self.alarms.sending.push_back(Sending {
                 group,
                 alarm,
-                slot: audience.last_slot,
+                slot,
                 endpoints,
             });
         }

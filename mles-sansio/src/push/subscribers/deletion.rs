@@ -18,7 +18,9 @@ impl Subscribers {
             return;
         };
         self.alarms.delete(group, range);
-        audience.allowances.delete(range);
+        audience
+            .allowances
+            .cancel(|waiting| range.contains(waiting.id));
         for endpoint in audience.by_word.values().flatten() {
             let device = self.devices.entry((endpoint.clone(), group));
             device.and_modify(|it| it.delete_mentions(range));

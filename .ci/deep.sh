@@ -69,8 +69,9 @@ recipes() {
     $venv/bin/python -B tests/recipes/packaged/run.py
 }
 
-# The same requests go to ntfy's server and to ours.
+# The same requests go to ntfy's server and to ours. Alertmanager and Apprise send each of their formats.
 ntfy_comparison() {
+    apt prometheus-alertmanager prometheus-alertmanager
     .ci/ntfy --compare
 }
 

@@ -119,8 +119,10 @@ class Command(Case):
         self.assertEqual([content(it) for it in self.poll()], [{"message": text}])
 
     def test_ignored_options(self):
-        event = self.publish("--markdown", "--icon", LINK, "--actions", f"view, Open, {LINK}", "--sid", "a", text="x")
-        self.assertRegex(event.pop("warning"), "Icon was ignored.*Markdown was ignored")
+        event = self.publish(
+            "--markdown", "--icon", LINK, "--actions", f"view, Open, {LINK}", "--email", "a@example.invalid", text="x"
+        )
+        self.assertRegex(event.pop("warning"), "Email was ignored.*Icon was ignored.*Markdown was ignored")
         self.assertEqual(content(event), {"message": "x", "click": LINK})
 
     def test_attach_becomes_the_link(self):
@@ -197,7 +199,6 @@ class Command(Case):
     def test_refused_options(self):
         for code, *options in [
             (40007, "--priority", "6"),
-            (40001, "--email", "alice@example.invalid"),
             (40000, "--delay", "10m"),
             (40000, "--template", "yes"),
             (40000, "--no-cache"),
@@ -345,13 +346,16 @@ class Aiontfy(Case, unittest.IsolatedAsyncioTestCase):
                 await call()
         self.assertEqual(self.stored(), [])
 
+    async def test_update_clear_and_delete(self):
+        await self.client.publish(self.message(sequence_id="a", call="yes"))
+        await self.client.clear(self.topic, "a")
+        await self.client.delete(self.topic, "a")
+        events = [(event["event"], event["sequence_id"]) for event in self.stored()]
+        self.assertEqual(events, [("message", "a"), ("message_clear", "a"), ("message_delete", "a")])
+
     async def test_refused_options(self):
         for code, call in [
-            (40001, lambda: self.client.publish(self.message(email="alice@example.invalid"))),
-            (40032, lambda: self.client.publish(self.message(call="yes"))),
             (40000, lambda: self.client.publish(self.message(delay="10m"))),
-            (40000, lambda: self.client.clear(self.topic, "a")),
-            (40000, lambda: self.client.delete(self.topic, "a")),
             (41301, lambda: self.client.publish(self.message(), FILE * 4)),
         ]:
             with self.assertRaises(exceptions.NtfyHTTPError) as raised:

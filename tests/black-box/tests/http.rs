@@ -14,6 +14,7 @@ mod load;
 mod manual;
 mod mistakes;
 mod publishing;
+mod senders;
 
 suite! {
     members_get_what_is_published,

@@ -167,11 +167,14 @@ class Alerts(FamilyServer):
         resolved = "--start=2020-01-01T00:00:00Z --end=$(date -u +%FT%T.%NZ)"
         with mles.connect(self.link, channel="alerts") as phone:
             for host, options, title, lines in (
-                ("nas", "", "firing Down", ["firing nas"]),
-                ("pi", "", "firing Down", ["firing nas", "firing pi"]),
-                ("nas", resolved, "firing Down", ["resolved nas", "firing pi"]),
-                ("pi", resolved, "resolved Down", ["resolved pi"]),
+                ("nas", "", "firing Down", ["firing Down nas"]),
+                ("pi", "", "firing Down", ["firing Down nas", "firing Down pi"]),
+                ("nas", resolved, "firing Down", ["resolved Down nas", "firing Down pi"]),
+                ("pi", resolved, "resolved Down", ["resolved Down pi"]),
             ):
-                labels = f"Down instance={host} --annotation=summary={host}"
+                labels = f"Down instance={host}"
                 shell(f"amtool --alertmanager.url=http://localhost:9093 alert add {labels} {options}")
-                self.assertEqual(phone.receive(PATIENCE).text, "\n".join([f"**{title}**", *lines]) + " (priority high)")
+                alert = phone.receive(PATIENCE).alert
+                assert alert is not None
+                priority = "high" if title.startswith("firing") else "default"
+                self.assertEqual((alert.title, alert.text.splitlines(), alert.priority), (title, lines, priority))

@@ -23,7 +23,7 @@ black_box::shared! {
 
 const ALERT: &str = "**Smoke**\nCellar (link https://h/cam) (tags fire) (priority urgent)";
 
-fn ntfy(server: &Server, request: &str, lines: &str, body: &[u8]) -> (u16, Value) {
+pub(super) fn ntfy(server: &Server, request: &str, lines: &str, body: &[u8]) -> (u16, Value) {
     let response = ask(&mut server.tls(), request, lines, body);
     let answer = serde_json::from_str(response.text()).unwrap();
     (response.status, answer)
@@ -118,7 +118,7 @@ fn ntfy_refuses_what_it_would_drop(binary: &Binary) {
     for (request, lines, expected) in [
         ("POST /c", "Authorization: Bearer wrong\r\n".to_owned(), 401),
         ("POST /c", format!("{key}Delay: 1h\r\n"), 400),
-        ("POST /c", format!("{key}Email: a@example.org\r\n"), 400),
+        ("POST /c", format!("{key}Template: yes\r\n"), 400),
         ("POST /c", format!("{key}Priority: 9\r\n"), 400),
     ] {
         let (status, error) = ntfy(&server, request, &lines, b"x");

@@ -208,7 +208,7 @@ fn examples_work(binary: &Binary) {
         "**Disk**\nfull (link https://grafana.example/1)"
     );
     let issue = r#"{"action":"opened","issue":{"title":"Typo"},"sender":{"login":"alice"},"repository":{"full_name":"a/b"}}"#;
-    assert_eq!(reader.alert("GitHub", issue), "**a/b**\nalice opened Typo");
+    assert_eq!(reader.alert("GitHub", issue), "**a/b Typo**\nalice opened");
     let push = r#"{"ref":"refs/heads/main","pusher":{"name":"alice"},"repository":{"full_name":"a/b"},"commits":[{},{}]}"#;
     assert_eq!(reader.sentence(push), "alice pushed 2 commits to a/b");
 }

@@ -4,8 +4,9 @@
 
 use mles_common::client::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
-use mles_sansio::Frame;
 use mles_sansio::alert::{Captioned, Fields};
+use mles_sansio::internal::sequence::{State, Version};
+use mles_sansio::{Frame, Name};
 
 use super::fields::{self, Given};
 use crate::alert_text::fit_text;
@@ -24,8 +25,11 @@ pub(super) struct Content {
     pub(super) warnings: Vec<Warning>,
 }
 
+/// Links a version to the sender's earlier alert, on the given channel or else on that of the path.
+type Linker<'a> = &'a dyn Fn(Option<Name>, Version, &Fields) -> Option<Version>;
+
 /// The parts of a message. A route fills them in from its own form of request.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Draft<'a> {
     /// The value of `?name=`.
     name: Option<&'a str>,
@@ -35,6 +39,9 @@ pub(super) struct Draft<'a> {
     pub(super) body: Vec<u8>,
     pub(super) file_name: Option<String>,
     pub(super) given: Given,
+    /// Present if the alert has a sequence ID.
+    pub(super) version: Option<Version>,
+    pub(super) linker: Option<Linker<'a>>,
     /// Whether the body may come from a stranger. It must then never pass for a title, a marker or a caption.
     pub(super) is_quoted: bool,
     pub(super) warnings: Vec<Warning>,
@@ -82,6 +89,29 @@ impl<'a> Draft<'a> {
     pub(super) fn fit_message(&mut self) {
         if fit_text(&mut self.given.message) {
             self.warnings.push(Warning::TextWasCut);
+        }
+    }
+
+    /// Turns an alert with a sequence ID into an update of the earlier alert, if there is one.
+    pub(super) fn link_version(&mut self, channel: Option<Name>) {
+        let Some(version) = &mut self.version else {
+            return;
+        };
+        if let Some(linked) = self
+            .linker
+            .and_then(|link| link(channel, version.clone(), &self.given.fields))
+        {
+            *version = linked;
+        }
+        // Only a text can be a correction.
+        if self.file_name.is_some() {
+            *version = Version::new(&version.id, version.state);
+        }
+        if version.first.is_none() && matches!(version.state, State::Cleared | State::Deleted) {
+            self.warnings.push(Warning::UnknownAlert);
+        }
+        if version.add_tags(&mut self.given.fields) {
+            self.warnings.push(Warning::NoRoomForTags);
         }
     }
 
@@ -151,12 +181,19 @@ impl<'a> Draft<'a> {
             text = text.trim_start_matches('\u{feff}');
         }
         let (before, after) = self.given.fields.around(text);
-        if before.len() + text.len() + after.len() > self.room_for_text() {
+        let mut reference = self
+            .version
+            .as_ref()
+            .map(Version::reference)
+            .unwrap_or_default();
+        if before.len() + text.len() + after.len() + reference.len() > self.room_for_text() {
+            reference.clear();
             self.warnings.push(Warning::NoRoomForFields);
             self.given.fields = Fields::default();
         }
         if self.is_quoted || !self.given.fields.is_empty() {
             let (before, after) = self.given.fields.around(text);
+            let after = after + &reference;
             let marks = self.body.len() - text.len();
             self.body.reserve_exact(before.len() + after.len());
             self.body.splice(..marks, before.into_bytes());

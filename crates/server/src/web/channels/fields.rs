@@ -4,6 +4,7 @@ use data_encoding::BASE64_NOPAD;
 use encoding_rs::{Encoding, WINDOWS_1252};
 use mles_connection::http::Head;
 use mles_sansio::alert::{Alert, Fields, Priority};
+use mles_sansio::internal::sequence::TAG_PREFIX;
 use percent_encoding::percent_decode_str;
 
 use super::content::Warning;
@@ -62,6 +63,12 @@ impl Given {
         given
     }
 
+    /// Lowers the priorities `high` and `urgent` to `default`.
+    pub(super) fn calm(&mut self) {
+        let priority = Alert::parse(&self.fields.compose("")).priority;
+        self.fields.set_priority(priority.min(Priority::Default));
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.fields.is_empty() && self.message.is_empty()
     }
@@ -85,7 +92,9 @@ impl Given {
             }
             Field::Tags => {
                 let list = str::from_utf8(&bytes).or(Err(Warning::InvalidTags))?;
-                self.fields.set_tags(list).or(Err(Warning::InvalidTags))?;
+                // A tag may come from a stranger, and must not pass for a sequence ID.
+                let list = list.replace(TAG_PREFIX, "sid-");
+                self.fields.set_tags(&list).or(Err(Warning::InvalidTags))?;
                 let length = |tag: &str| tag.trim().chars().count();
                 let kept: usize = Alert::parse(&self.fields.compose(""))
                     .tags()

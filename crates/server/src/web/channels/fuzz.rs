@@ -107,7 +107,7 @@ fn check_strangers(head: &Head<'_>, body: &[u8]) {
         alert.priority != Priority::Default || alert.link.is_some()
     };
     let options = [
-        "priority", "prio", "p", "click", "attach", "a", "actions", "action",
+        "priority", "prio", "p", "click", "attach", "a", "actions", "action", "template", "tpl",
     ];
     let has_options = options
         .iter()

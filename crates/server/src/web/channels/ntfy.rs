@@ -8,6 +8,7 @@ use mles_connection::http::Head;
 use mles_connection::pending::Policy;
 use mles_sansio::access::Channels as Pattern;
 use mles_sansio::feed::List;
+use mles_sansio::internal::sequence::State;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Name};
 use percent_encoding::percent_decode_str;
@@ -24,9 +25,11 @@ mod error;
 mod event;
 mod file;
 mod options;
+mod owners;
 mod publish;
 mod subscribe;
 
+pub(super) use event::event_id;
 pub(super) use publish::Ntfy;
 pub(super) use subscribe::fuzz_subscribe;
 
@@ -34,6 +37,12 @@ pub(super) use subscribe::fuzz_subscribe;
 enum Route<'p> {
     /// Without a topic, the body is JSON that names one.
     Publish(Option<&'p str>),
+    /// Publishes, clears or deletes the alert with a sequence ID.
+    Update {
+        topic: &'p str,
+        id: &'p str,
+        state: State,
+    },
     Subscribe {
         topics: &'p str,
         is_websocket: bool,
@@ -54,6 +63,7 @@ impl<'p> Route<'p> {
     fn of(head: &Head<'p>) -> Self {
         let path = head.path().strip_prefix('/').unwrap_or_default();
         let parts = Vec::from_iter(path.strip_suffix('/').unwrap_or(path).splitn(4, '/'));
+        let update = |topic, id, state| Self::Update { topic, id, state };
         match (head.method(), &parts[..]) {
             ("GET", ["v1", "health"]) => Self::Health,
             ("GET", ["v1", "account"]) => Self::Account,
@@ -63,8 +73,10 @@ impl<'p> Route<'p> {
             ("POST" | "PUT", [_, "webhook"]) => {
                 Self::Unsupported("The address of a webhook is /mles/CHANNEL/webhook.")
             }
-            // The second part is a sequence id, with which ntfy replaces an earlier notification.
-            ("POST" | "PUT", [topic] | [topic, _]) => Self::Publish(Some(topic)),
+            ("POST" | "PUT", [topic] | [topic, ""]) => Self::Publish(Some(topic)),
+            ("POST" | "PUT", &[topic, id]) => update(topic, id, State::Open),
+            ("PUT", &[topic, id, "clear" | "read"]) => update(topic, id, State::Cleared),
+            ("DELETE", &[topic, id]) => update(topic, id, State::Deleted),
             ("GET", [topics, format @ ("json" | "ws")]) => Self::Subscribe {
                 topics,
                 is_websocket: *format == "ws",
@@ -77,8 +89,8 @@ impl<'p> Route<'p> {
             ("GET", [_, "publish" | "send" | "trigger"]) => Self::Unsupported(
                 "A GET request publishes nothing on this server: use POST or PUT.",
             ),
-            ("DELETE", [_, _]) | (_, [_, _, "clear" | "read" | "delete"]) => Self::Unsupported(
-                "This server does not clear or delete notifications through the API of ntfy.",
+            (_, [_, _, "clear" | "read" | "delete"]) => Self::Unsupported(
+                "Clear an alert with PUT /TOPIC/ID/clear, or delete it with DELETE /TOPIC/ID.",
             ),
             ("GET" | "HEAD", [topic]) if is_topic(topic) => Self::Page(topic),
             _ => Self::Unknown,
@@ -89,7 +101,7 @@ impl<'p> Route<'p> {
 impl Channels {
     /// Whether a request outside `/mles/` publishes a message.
     pub(crate) fn is_ntfy_message(&self, head: &Head<'_>) -> bool {
-        self.ntfy.is_some() && matches!(Route::of(head), Route::Publish(_))
+        self.ntfy.is_some() && matches!(Route::of(head), Route::Publish(_) | Route::Update { .. })
     }
 
     /// Answers a request outside `/mles/`. With `has_website`, it leaves unknown pages to that website.
@@ -105,7 +117,11 @@ impl Channels {
             Route::Page(_) | Route::Unknown => !head.path().starts_with("/v1/"),
             Route::File(_, id) => EntryId::parse(id).is_none(),
             Route::Subscribe { .. } | Route::Auth(_) | Route::Unsupported(_) => is_from_browser,
-            Route::Publish(_) | Route::Health | Route::Account | Route::Token => false,
+            Route::Publish(_)
+            | Route::Update { .. }
+            | Route::Health
+            | Route::Account
+            | Route::Token => false,
         };
         if has_website && is_page && is_read(head) {
             return None;
@@ -136,7 +152,13 @@ impl Channels {
         accepted: &Accepted,
     ) -> Result<Reply, Error> {
         let response = match route {
-            Route::Publish(topic) => self.ntfy_publish(request, topic, accepted)?,
+            Route::Publish(topic) => {
+                self.ntfy_publish(request, topic, Ntfy::new(topic.is_none()), accepted)?
+            }
+            Route::Update { topic, id, state } => {
+                let form = Ntfy::for_sequence(&percent_decode_str(id).decode_utf8_lossy(), state);
+                self.ntfy_publish(request, Some(topic), form, accepted)?
+            }
             Route::Subscribe {
                 topics,
                 is_websocket,

@@ -8,13 +8,14 @@ use mles_connection::http::Head;
 use mles_connection::incoming::Reservation;
 use mles_connection::json;
 use mles_sansio::access::Rights;
+use mles_sansio::alert::Fields;
 use mles_sansio::publish::Caller;
 use mles_sansio::{Frame, Kind, Name, header};
 
 use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
-use super::{Call, Channels, unless_rejected, uploads};
+use super::{Call, Channels, sequence, unless_rejected, uploads};
 use crate::history::submission::{COMMIT_TIMEOUT, Outcome};
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
@@ -31,6 +32,7 @@ pub(super) trait Form {
 
     fn compose(&mut self, head: &Head<'_>, mut draft: Draft<'_>) -> Result<Content, Self::Error> {
         self.fill(head, &mut draft)?;
+        draft.link_version(self.channel_in_body());
         Ok(draft.finish())
     }
 
@@ -73,7 +75,13 @@ impl Channels {
         }
         let mut content = {
             let _turn = self.uploads.turn_to_parse(&reservation, body.len());
-            let draft = Draft::new(body, caller.name.as_deref(), self.max_message);
+            let linker = |channel: Option<Name>, version, fields: &Fields| {
+                let mut caller = caller.clone();
+                caller.channel = channel.unwrap_or(caller.channel);
+                sequence::link(self.history.as_ref()?, caller, version, fields)
+            };
+            let mut draft = Draft::new(body, caller.name.as_deref(), self.max_message);
+            draft.linker = Some(&linker);
             let content = form.compose(head, draft)?;
             uploads::count(&reservation, content.frame.payload.len());
             content
@@ -192,6 +200,15 @@ impl Publication {
 
     /// The response of the routes below `/mles/` (Q3.5).
     pub(super) fn response(&self) -> Response {
+        self.response_with("")
+    }
+
+    /// Senders for Slack take a response without `ok` for a failure (Q3.12).
+    pub(super) fn webhook_response(&self) -> Response {
+        self.response_with(r#","ok":true"#)
+    }
+
+    fn response_with(&self, fields: &str) -> Response {
         let Outcome {
             published,
             is_stored,
@@ -201,7 +218,7 @@ impl Publication {
             Kind::Text => "text",
             Kind::Binary => "binary",
         };
-        let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}""#);
+        let mut answer = format!(r#"{{"id":"{id}","time":"{time}","kind":"{kind}"{fields}"#);
         if let Some(warning) = self.warning() {
             answer += &format!(r#","warning":"{warning}""#);
         }

@@ -5,6 +5,7 @@
 
 use mles_connection::http::Head;
 use mles_sansio::alert::prefix;
+use mles_sansio::internal::sequence::{State, Version};
 
 use super::content::{Draft, Warning};
 use super::fields::{self, Field, Given};
@@ -12,20 +13,17 @@ use super::publishing::Form;
 use super::raw_json::{Json, TOO_LARGE};
 use crate::alert_text::TEXT_MAX;
 use crate::web::message::Response;
+use chat_message::{ChatMessage, TEXT_FIELDS};
 use document::Document;
+pub(super) use preset::Preset;
 use template::Filler;
 
+mod chat_message;
 mod document;
+mod markup;
 mod multipart;
+mod preset;
 mod template;
-
-/// Where programs put their text, unless it is in `message`. Slack uses `text`, and Discord `content`.
-const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
-
-/// The other fields of a message for Slack or Discord.
-const CHAT_FIELDS: &str = "allowed_mentions applied_tags as_user attachments avatar_url blocks channel components \
-    embeds flags icon_emoji icon_url link_names metadata mrkdwn parse poll props reply_broadcast response_type thread_name thread_ts \
-    tts unfurl_links unfurl_media username wait";
 
 pub(super) struct Webhook;
 
@@ -33,17 +31,49 @@ impl Form for Webhook {
     type Error = Response;
 
     fn fill(&mut self, head: &Head<'_>, draft: &mut Draft<'_>) -> Result<(), Response> {
+        let preset =
+            fields::option(head, &["template", "tpl"]).and_then(|name| Preset::named(&name));
+        let is_ignored =
+            |warning: &Warning| preset.is_none() || *warning != Warning::Unsupported("Template");
+        draft
+            .warnings
+            .extend(Warning::for_unsupported_options(head).filter(is_ignored));
+        let templates = Templates {
+            of_field: &|field| fields::option(head, &[field.name()]),
+            sequence: fields::option(head, &["sequence-id"]).map(fields::decode_text),
+            preset,
+        };
+        templates.fill(head, draft)
+    }
+}
+
+/// What a request selects from its body.
+pub(super) struct Templates<'a> {
+    pub(super) of_field: &'a dyn Fn(Field) -> Option<Vec<u8>>,
+    pub(super) sequence: Option<String>,
+    pub(super) preset: Option<&'static Preset>,
+}
+
+impl Templates<'_> {
+    pub(super) fn fill(&self, head: &Head<'_>, draft: &mut Draft<'_>) -> Result<(), Response> {
         draft.is_quoted = true;
         let document = Document::take(head, draft).ok_or_else(|| Response::text(413, TOO_LARGE))?;
         let (json, source) = match &document {
             Document::Json(source) => (Json::parse(source), source),
             Document::Text(source) => (None, source),
         };
-        let template = |field: Field| fields::option(head, &[field.name()]);
-        draft
-            .warnings
-            .extend(Warning::for_unsupported_options(head));
+        let template = self.of_field;
         let mut filler = Filler::new(json);
+        let preset = self.preset.filter(|preset| preset.fits(&filler));
+        if self.preset.is_some() && preset.is_none() {
+            draft.warnings.push(Warning::PresetDoesNotFit);
+        }
+        let is_text_guessed = preset.is_none()
+            && template(Field::Message).is_none()
+            && filler.default_text("message", &[]).is_empty();
+        let chat = json
+            .filter(|_| is_text_guessed)
+            .and_then(|json| ChatMessage::read(json, template(Field::Title).is_none()));
         draft.given = Given::read(&mut draft.warnings, |field| {
             let value = match (template(field), field) {
                 (Some(template), Field::Title | Field::Message) => {
@@ -58,12 +88,11 @@ impl Form for Webhook {
                     }
                     Err(_) => return Some(template),
                 },
-                (None, Field::Title) => filler.default_text("title", &[]),
-                (None, Field::Message) => filler.default_text("message", &TEXT_FIELDS),
-                (None, _) => return None,
+                (None, _) => default_value(field, preset, chat.as_ref(), &mut filler),
             };
             (!value.is_empty()).then(|| value.into_bytes())
         });
+        self.set_version(preset, &filler, draft);
         draft
             .warnings
             .extend(filler.has_cut.then_some(Warning::ListWasCut));
@@ -76,17 +105,14 @@ impl Form for Webhook {
         if draft.file_name.is_some() {
             return Ok(());
         }
-        let is_text_guessed =
-            template(Field::Message).is_none() && filler.default_text("message", &[]).is_empty();
-        if is_text_guessed && !draft.given.fields.has_title() && !json.is_some_and(is_chat_message)
-        {
+        if is_text_guessed && !draft.given.fields.has_title() && chat.is_none() {
             draft.given.message.clear();
         }
         let warning = if !draft.given.message.is_empty() {
             json.is_none().then_some(Warning::BodyWasIgnored)
         } else if json.is_some() && draft.given.fields.has_title() {
             // The rest of the document can contain secrets.
-            Some(Warning::NoText)
+            chat.is_none().then_some(Warning::NoText)
         } else {
             draft.given.message = prefix(source, 2 * TEXT_MAX).to_owned();
             match (&document, json) {
@@ -100,22 +126,38 @@ impl Form for Webhook {
         draft.body = text.trim_start_matches('\u{feff}').into();
         Ok(())
     }
+
+    fn set_version(&self, preset: Option<&Preset>, filler: &Filler<'_>, draft: &mut Draft<'_>) {
+        let state = preset.map_or(State::Open, |preset| preset.state(filler));
+        if state == State::Resolved {
+            draft.given.calm();
+        }
+        let template = self
+            .sequence
+            .as_deref()
+            .or(preset.map(|preset| preset.sequence));
+        let name = filler.value(template.unwrap_or_default(), " ");
+        draft.version = (!name.is_empty()).then(|| Version::new(&name, state));
+    }
 }
 
-/// Whether a document is only a text with options for its display. Any other event is published whole.
-fn is_chat_message(json: Json<'_>) -> bool {
-    let (mut texts, mut has_data) = (0, false);
-    json.for_each_child(|name, value| {
-        if has_data || matches!(value.source(), "null" | r#""""#) {
-            return;
-        }
-        if TEXT_FIELDS.contains(&name) {
-            texts += 1;
-        } else {
-            has_data = !CHAT_FIELDS.split(' ').any(|field| field == name);
-        }
-    });
-    texts == 1 && !has_data
+/// The value of a field for which the request has no template.
+fn default_value(
+    field: Field,
+    preset: Option<&Preset>,
+    chat: Option<&ChatMessage>,
+    filler: &mut Filler<'_>,
+) -> String {
+    if let Some(preset) = preset {
+        return preset.value(field, filler);
+    }
+    match (field, chat) {
+        (Field::Title, Some(chat)) => chat.title.clone(),
+        (Field::Message, Some(chat)) => chat.text.clone(),
+        (Field::Title, None) => filler.default_text("title", &[]),
+        (Field::Message, None) => filler.default_text("message", &TEXT_FIELDS),
+        (Field::Priority | Field::Tags | Field::Click, _) => String::new(),
+    }
 }
 
 #[cfg(test)]

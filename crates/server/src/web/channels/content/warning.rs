@@ -31,6 +31,7 @@ pub(in crate::web::channels) enum Warning {
     NoRoomForFields,
     InvalidJson,
     NothingSelected,
+    PresetDoesNotFit,
     TooManyPointers,
     FileNameOfWebhook,
     NoText,
@@ -38,6 +39,8 @@ pub(in crate::web::channels) enum Warning {
     BytesWereReplaced,
     TitleWasCut,
     TagsWereCut,
+    NoRoomForTags,
+    UnknownAlert,
     TextWasCut,
     ListWasCut,
     FilesWereDropped,
@@ -116,6 +119,7 @@ impl fmt::Display for Warning {
                 "The pointers in ?title= and ?message= have selected nothing, so the body was published as a text."
             }
             Self::BodyWasIgnored => "The body was ignored, because Message is set and the body is neither JSON nor a form.",
+            Self::PresetDoesNotFit => "Template was ignored: the body is not an event of that program.",
             Self::TooManyPointers => "Some values were left out: use fewer JSON pointers.",
             Self::FileNameOfWebhook => "Filename was ignored: send the file to /mles/CHANNEL, or in a multipart form.",
             Self::NoText => "Only the title was published: select the text with ?message=/FIELD.",
@@ -125,6 +129,8 @@ impl fmt::Display for Warning {
             }
             Self::TitleWasCut => "The title was cut to 200 characters.",
             Self::TagsWereCut => "The tags were cut to 10 tags of 32 characters.",
+            Self::NoRoomForTags => "The last tags were left out, because the sequence ID counts towards the 10 tags.",
+            Self::UnknownAlert => "The server has found no current alert of this sender with this sequence ID.",
             Self::ListWasCut => "A list was cut to 20 values.",
             Self::Announcement => {
                 "The text equals the sender's join announcement, so readers do not get it as a message: change the \

@@ -4,6 +4,7 @@ use mles_common::client::chat;
 use mles_connection::json;
 use mles_sansio::alert::{Alert, Priority, prefix};
 use mles_sansio::feed::Cursor;
+use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
 use mles_sansio::{EntryId, Kind};
 use serde_json::{Value, json};
 
@@ -67,9 +68,8 @@ impl Message<'_> {
         if let Some(attachment) = event.get_mut("attachment") {
             attachment["url"] = format!("{origin}/{}/file/{}", self.topic, self.id).into();
         }
-        event["id"] = Cursor::of(self.topic, self.id, self.ts).to_string().into();
+        event["id"] = event_id(self.topic, self.id, self.ts).into();
         event["time"] = (self.ts / 1_000_000).into();
-        event["event"] = "message".into();
         event["topic"] = self.topic.into();
         event
     }
@@ -104,10 +104,25 @@ impl Message<'_> {
     }
 }
 
+/// The `id` of a message's event. It also serves as the sequence ID of a message without one.
+pub(in crate::web::channels) fn event_id(topic: &str, id: EntryId, ts: u64) -> String {
+    Cursor::of(topic, id, ts).to_string()
+}
+
 fn fields(alert: &Alert<'_>, message: &str) -> Value {
+    let version = Version::of(alert);
+    if let Some(Version { id, state, .. }) = &version {
+        match state {
+            State::Cleared => return json!({ "event": "message_clear", "sequence_id": id }),
+            State::Deleted => return json!({ "event": "message_delete", "sequence_id": id }),
+            State::Open | State::Resolved => {}
+        }
+    }
     let has_priority = alert.priority != Priority::Default;
-    let tags = Vec::from_iter(alert.tags());
+    let tags = Vec::from_iter(alert.tags().filter(|tag| !tag.starts_with(TAG_PREFIX)));
     let fields = [
+        ("event", Some("message".into())),
+        ("sequence_id", version.map(|version| version.id.into())),
         ("title", alert.title.map(Value::from)),
         ("message", Some(message.into())),
         (

@@ -9,8 +9,9 @@ use crate::web::channels::content::Warning;
 use crate::web::channels::fields::{self, decode_text};
 use crate::web::channels::publishing::is_encoded;
 use crate::web::channels::raw_json::Json;
+use crate::web::channels::webhook::Preset;
 
-const JSON_FIELDS: [&str; 17] = [
+const JSON_FIELDS: [&str; 18] = [
     "topic",
     "title",
     "message",
@@ -28,6 +29,7 @@ const JSON_FIELDS: [&str; 17] = [
     "template",
     "unifiedpush",
     "cache",
+    "sequence_id",
 ];
 
 /// A longer list is not taken apart, because the key is not checked yet. In bytes.
@@ -44,16 +46,19 @@ struct Unsupported {
 
 #[rustfmt::skip]
 const UNSUPPORTED: [Unsupported; 8] = [
-    refused(&["Email", "e-mail", "mail", "e"], is_on, 40001, "This server sends no email: remove Email."),
-    refused(&["Call"], is_on, 40032, "This server makes no phone calls: remove Call."),
     refused(&["Delay", "at", "in"], is_on, 40000, "This server does not delay messages: remove Delay."),
-    refused(&["Template", "tpl"], is_on, 40000,
-        "This server has no templates: use the JSON pointers of /mles/CHANNEL/webhook."),
+    refused(TEMPLATE, |value| is_on(value) && Preset::named(value).is_none(), 40000,
+        "This server has only the templates alertmanager, github and grafana: use the JSON pointers of \
+         /mles/CHANNEL/webhook."),
     refused(&["UnifiedPush", "up"], is_on, 40000, NO_UNIFIED_PUSH),
     refused(&["Cache"], |value| !is_on(value), 40000, "This server keeps every message in its history: remove Cache."),
+    Unsupported { names: &["Email", "e-mail", "mail", "e"], is_used: is_on, refusal: None },
+    Unsupported { names: &["Call"], is_used: is_on, refusal: None },
     Unsupported { names: &["Icon"], is_used: is_on, refusal: None },
     Unsupported { names: &["Markdown", "md"], is_used: is_on, refusal: None },
 ];
+
+const TEMPLATE: &[&str] = &["Template", "tpl"];
 
 const NO_UNIFIED_PUSH: &str = "This server does not support UnifiedPush.";
 
@@ -113,6 +118,17 @@ impl<'a> Options<'a> {
     pub(super) fn get(&self, names: &[&str]) -> Option<Vec<u8>> {
         self.in_json(names[0])
             .or_else(|| fields::option(self.head, names))
+    }
+
+    pub(super) fn preset(&self) -> Option<&'static Preset> {
+        Preset::named(&self.get(TEMPLATE)?)
+    }
+
+    pub(super) fn sequence_id(&self) -> Option<String> {
+        let given = self
+            .in_json("sequence_id")
+            .or_else(|| fields::option(self.head, &["sequence-id", "sid"]));
+        given.map(decode_text)
     }
 
     pub(super) fn topic(&self) -> Option<String> {

@@ -3,6 +3,8 @@
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_connection::admission::Accepted;
 use mles_connection::http::Head;
+use mles_sansio::alert::Priority;
+use mles_sansio::internal::sequence::{State, Version};
 use mles_sansio::{Entry, Frame, Kind, Name, NodeId};
 
 use super::error::{self, Error};
@@ -13,6 +15,7 @@ use crate::web::channels::content::{ContentType, Draft, Warning};
 use crate::web::channels::fields::{Field, Given, decode_text};
 use crate::web::channels::publishing::Form;
 use crate::web::channels::raw_json::{JSON_MAX, Json, TOO_LARGE};
+use crate::web::channels::webhook::Templates;
 use crate::web::channels::{Channels, partial_body, target};
 use crate::web::message::{Request, Response};
 
@@ -22,9 +25,17 @@ pub(in crate::web::channels) struct Ntfy {
     /// Whether the body is a JSON object that contains the topic and the text.
     is_json: bool,
     topic_in_json: Option<Name>,
+    version_in_path: Option<Version>,
 }
 
 impl Ntfy {
+    pub(super) fn for_sequence(id: &str, state: State) -> Self {
+        Self {
+            version_in_path: Some(Version::new(id, state)),
+            ..Self::default()
+        }
+    }
+
     pub(in crate::web::channels) fn new(is_json: bool) -> Self {
         Self {
             is_json,
@@ -40,6 +51,12 @@ impl Form for Ntfy {
 
     fn fill(&mut self, head: &Head<'_>, draft: &mut Draft<'_>) -> Result<(), Error> {
         draft.is_quoted = true;
+        if let Some(text) = self.version_in_path.as_ref().and_then(closing_text) {
+            draft.body = text.into();
+            draft.given.fields.set_priority(Priority::Min);
+            draft.version = self.version_in_path.take();
+            return Ok(());
+        }
         let json = self.is_json.then(|| take_json(head, draft)).transpose()?;
         let parse = |text| {
             Json::parse_start(text)
@@ -56,8 +73,29 @@ impl Form for Ntfy {
                 .err()
                 .map(|_| Warning::InvalidName),
         );
-        read_fields(&options, draft)?;
-        read_body(head, &options, draft);
+        let sequence = self
+            .version_in_path
+            .take()
+            .map(|version| version.id)
+            .or_else(|| options.sequence_id());
+        let preset = options.preset();
+        if preset.is_some() && self.is_json {
+            draft.body = options.in_json("message").unwrap_or_default();
+        }
+        if preset.is_some() && !draft.body.trim_ascii().is_empty() {
+            let is_document = |field| self.is_json && field == Field::Message;
+            let of_field = &|field| options.get(names_of(field)).filter(|_| !is_document(field));
+            Templates {
+                of_field,
+                sequence,
+                preset,
+            }
+            .fill(head, draft)?;
+        } else {
+            draft.version = sequence.map(|name| Version::new(&name, State::Open));
+            read_fields(&options, draft)?;
+            read_body(head, &options, draft);
+        }
         read_links(&options, draft);
         Ok(())
     }
@@ -89,16 +127,27 @@ fn take_json(head: &Head<'_>, draft: &mut Draft<'_>) -> Result<String, Error> {
     Ok(String::from_utf8_lossy(body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&body)).into_owned())
 }
 
+/// The text of a message that clears or deletes an alert, for clients that do not read its tags.
+fn closing_text(version: &Version) -> Option<String> {
+    match version.state {
+        State::Cleared => Some(format!("Cleared: {}", version.id)),
+        State::Deleted => Some(format!("Deleted: {}", version.id)),
+        State::Open | State::Resolved => None,
+    }
+}
+
+fn names_of(field: Field) -> &'static [&'static str] {
+    match field {
+        Field::Title => &["title", "t"],
+        Field::Message => &["message", "m"],
+        Field::Priority => PRIORITY,
+        Field::Tags => &["tags", "tag", "ta"],
+        Field::Click => &["click"],
+    }
+}
+
 fn read_fields(options: &Options<'_>, draft: &mut Draft<'_>) -> Result<(), Error> {
-    draft.given = Given::read(&mut draft.warnings, |field| {
-        options.get(match field {
-            Field::Title => &["title", "t"],
-            Field::Message => &["message", "m"],
-            Field::Priority => PRIORITY,
-            Field::Tags => &["tags", "tag", "ta"],
-            Field::Click => &["click"],
-        })
-    });
+    draft.given = Given::read(&mut draft.warnings, |field| options.get(names_of(field)));
     if options.in_json("message").is_none() {
         draft.given.message = draft.given.message.replace("\\n", "\n");
     }
@@ -165,6 +214,7 @@ impl Channels {
         &self,
         request: &mut Request<'_, '_>,
         topic: Option<&str>,
+        form: Ntfy,
         accepted: &Accepted,
     ) -> Result<Response, Error> {
         partial_body::refuse(request.head)?;
@@ -175,8 +225,7 @@ impl Channels {
             return Err(COMPRESSED);
         }
         let caller = caller(request, topic.map_or(Ok("".into()), parse_topic)?)?;
-        let mut publication =
-            self.publish(request, caller, accepted, Ntfy::new(topic.is_none()))?;
+        let mut publication = self.publish(request, caller, accepted, form)?;
         // Clients take any status but 200 for a failure.
         if !publication.outcome.is_stored {
             publication.content.warnings.push(Warning::NotStored);

@@ -14,7 +14,7 @@ const VALUES_MAX: usize = 20;
 const STARS_MAX: usize = 16;
 
 /// A longer result is cut later anyway. In bytes.
-const RESULT_MAX: usize = 2 * TEXT_MAX;
+pub(super) const RESULT_MAX: usize = 2 * TEXT_MAX;
 
 /// The pointers of a request may read the document this many times. Each step also counts as some bytes.
 const READINGS_MAX: usize = 128;
@@ -153,7 +153,7 @@ impl List {
     }
 }
 
-fn append(text: &mut String, separator: &str, value: &str) {
+pub(super) fn append(text: &mut String, separator: &str, value: &str) {
     if !value.is_empty() && text.len() < RESULT_MAX {
         text.extend((!text.is_empty()).then_some(separator));
         *text += prefix(value, RESULT_MAX);

@@ -1,0 +1,199 @@
+//! Finds the title and the text in a message for Slack or Discord (spec: Q3.12).
+//!
+//! Attachments, embeds, blocks and the objects inside them are all *parts*. Their fields have
+//! similar names, so one reader serves them all.
+
+use mles_sansio::alert::prefix;
+
+use super::markup::{link, to_markdown};
+use super::template::{RESULT_MAX, append};
+use crate::web::channels::raw_json::Json;
+
+/// Where programs put their text, unless it is in `message`. Slack uses `text`, and Discord `content`.
+pub(super) const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
+
+const PART_LISTS: [&str; 3] = ["blocks", "attachments", "embeds"];
+
+/// The other fields of a message.
+const MESSAGE_OPTIONS: &str = "allowed_mentions applied_tags as_user avatar_url channel components \
+    flags icon_emoji icon_url link_names metadata mrkdwn parse poll props reply_broadcast response_type thread_name thread_ts \
+    tts unfurl_links unfurl_media username wait";
+
+/// The fields of a part that only affect its look or its buttons. A message has a time of its own.
+const PART_OPTIONS: &str = "action_id attachment_type author_icon block_id border callback_id color confirm emoji \
+    expand footer_icon icon_url indent inline mrkdwn_in proxy_icon_url proxy_url short style thumb_url \
+    thumbnail timestamp ts unicode verbatim";
+
+/// The fields of a part that contain texts or further parts, in the order in which they are shown.
+const CONTENTS: &str = "description fields blocks elements rows accessory actions image image_url author \
+    author_name author_link footer";
+
+/// The fields that tell a part from other data.
+const TEXTS: &str =
+    "author author_name description fallback fields footer image image_url pretext text title";
+
+/// Limits on the parts, on the fields of an object, and on the nesting of arrays and objects.
+const PARTS_MAX: usize = 2000;
+const FIELDS_MAX: usize = 64;
+const DEPTH_MAX: usize = 12;
+
+#[derive(Default)]
+pub(super) struct ChatMessage {
+    pub(super) title: String,
+    pub(super) text: String,
+}
+
+impl ChatMessage {
+    /// Returns `None` for any other document. Without `wants_title`, the title stays in the text.
+    pub(super) fn read(json: Json<'_>, wants_title: bool) -> Option<Self> {
+        let mut object = Object::of(json)?;
+        let texts = Vec::from_iter(TEXT_FIELDS.iter().filter_map(|name| object.take(name)));
+        let lists = Vec::from_iter(PART_LISTS.iter().filter_map(|name| object.take(name)));
+        let lead = match texts[..] {
+            [] => String::new(),
+            [text] => prefix(text.string()?.trim(), RESULT_MAX).to_owned(),
+            _ => return None,
+        };
+        if object.others(MESSAGE_OPTIONS).next().is_some() {
+            return None;
+        }
+        let mut reader = Reader {
+            wants_title,
+            title: String::new(),
+            has_text: false,
+            parts: 0,
+        };
+        let mut parts = String::new();
+        for list in lists {
+            append(&mut parts, "\n", &reader.value(list, "\n", 0));
+        }
+        if !reader.has_text {
+            let is_plain = parts.is_empty() && !lead.is_empty();
+            return is_plain.then(|| Self {
+                text: lead,
+                ..Self::default()
+            });
+        }
+        // Senders repeat their parts in the text, for the notifications of Slack.
+        let is_new =
+            |line: &&str| *line != reader.title && !parts.lines().any(|other| other == *line);
+        let mut text = Vec::from_iter(to_markdown(&lead).lines().filter(is_new)).join("\n");
+        append(&mut text, "\n", &parts);
+        let is_empty = reader.title.is_empty() && text.is_empty();
+        (!is_empty).then_some(Self {
+            title: reader.title,
+            text,
+        })
+    }
+}
+
+struct Reader {
+    wants_title: bool,
+    title: String,
+    /// Whether a part has a text where Slack or Discord would look for it.
+    has_text: bool,
+    parts: usize,
+}
+
+impl Reader {
+    /// `separator` stands between the elements of an array.
+    fn value(&mut self, json: Json<'_>, separator: &str, depth: usize) -> String {
+        if depth < DEPTH_MAX && json.is_array() {
+            let mut text = String::new();
+            json.for_each_child(|_, element| {
+                if text.len() < RESULT_MAX {
+                    append(&mut text, separator, &self.value(element, " ", depth + 1));
+                }
+            });
+            return text;
+        }
+        match Object::of(json).filter(|_| depth < DEPTH_MAX && self.parts < PARTS_MAX) {
+            Some(part) => self.part(part, depth + 1),
+            None => to_markdown(prefix(&json.to_text(), RESULT_MAX)),
+        }
+    }
+
+    fn part(&mut self, mut part: Object<'_>, depth: usize) -> String {
+        let kind = part.take("type").map(Json::to_text).unwrap_or_default();
+        self.parts += 1;
+        self.has_text |= TEXTS.split(' ').any(|name| part.has(name));
+        let mut take = |names: &[&str]| {
+            let found = names.iter().find_map(|name| part.take(name));
+            found
+                .map(|json| self.value(json, "\n", depth))
+                .unwrap_or_default()
+        };
+        let mut title = take(if kind == "header" {
+            &["text"]
+        } else {
+            &["title"]
+        });
+        let text = take(&["text", "alt_text"]);
+        let address = take(&["title_link", "url"]);
+        let name = take(&["name"]);
+        let value = take(&["value"]);
+        let fallback = take(&["fallback"]);
+        let mut lines = take(&["pretext"]);
+        match &*kind {
+            "button" | "link" => return link(&text, &address),
+            "emoji" => return format!(":{name}:"),
+            "text" => return text,
+            _ => {}
+        }
+        let has_content = !title.is_empty() || !text.is_empty() || part.has("blocks");
+        if value.is_empty() && name.is_empty() && self.wants_title && !title.trim().is_empty() {
+            self.wants_title = false;
+            self.title = std::mem::take(&mut title);
+        }
+        append(&mut title, " ", &name);
+        append(&mut title, ": ", &value);
+        append(&mut lines, "\n", &title);
+        append(
+            &mut lines,
+            "\n",
+            if has_content { text.trim() } else { &fallback },
+        );
+        let separator = match &*kind {
+            "rich_text_section" | "rich_text_quote" | "rich_text_preformatted" => "",
+            _ => "\n",
+        };
+        for json in CONTENTS.split(' ').filter_map(|name| part.take(name)) {
+            append(&mut lines, "\n", self.value(json, separator, depth).trim());
+        }
+        for (name, json) in part.others(PART_OPTIONS) {
+            append(&mut lines, "\n", &format!("{name}: {}", json.to_text()));
+        }
+        append(&mut lines, "\n", &address);
+        lines
+    }
+}
+
+/// The fields of an object that are not empty, and that have not been read yet.
+struct Object<'a>(Vec<(String, Json<'a>)>);
+
+impl<'a> Object<'a> {
+    fn of(json: Json<'a>) -> Option<Self> {
+        let mut fields = json.is_object().then(Vec::new)?;
+        json.for_each_child(|name, value| {
+            if fields.len() <= FIELDS_MAX && !matches!(value.source(), "null" | r#""""#) {
+                fields.push((name.to_owned(), value));
+            }
+        });
+        (fields.len() <= FIELDS_MAX).then_some(Self(fields))
+    }
+
+    fn has(&self, wanted: &str) -> bool {
+        self.0.iter().any(|(name, _)| name == wanted)
+    }
+
+    fn take(&mut self, wanted: &str) -> Option<Json<'a>> {
+        let index = self.0.iter().position(|(name, _)| name == wanted)?;
+        Some(self.0.remove(index).1)
+    }
+
+    fn others(self, options: &str) -> impl Iterator<Item = (String, Json<'a>)> {
+        self.0
+            .into_iter()
+            .filter(move |(name, _)| !options.split(' ').any(|option| option == name))
+    }
+}

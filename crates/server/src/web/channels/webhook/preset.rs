@@ -1,0 +1,89 @@
+//! The pointers for well-known senders, under the names of ntfy's templates (spec: Q3.12).
+
+use mles_sansio::internal::sequence::State;
+
+use super::template::Filler;
+use crate::web::channels::fields::Field;
+
+/// The defaults for the templates of a request.
+pub(in crate::web::channels) struct Preset {
+    name: &'static str,
+    title: &'static str,
+    message: &'static str,
+    /// The first pointer that selects a value applies.
+    links: &'static str,
+    /// Selects `firing` or `resolved`.
+    status: &'static str,
+    pub(super) sequence: &'static str,
+}
+
+static PRESETS: [Preset; 3] = [
+    Preset {
+        name: "alertmanager",
+        title: "/status /commonLabels/alertname",
+        message: "/alerts/*/status /alerts/*/labels/alertname /alerts/*/labels/instance \
+            /alerts/*/annotations/summary /alerts/*/annotations/description",
+        links: "/alerts/0/generatorURL",
+        status: "/status",
+        sequence: "/groupKey",
+    },
+    Preset {
+        name: "github",
+        title: "/repository/full_name /issue/title /pull_request/title /discussion/title \
+            /release/tag_name /workflow_run/name",
+        message: "/sender/login /action /ref /review/state /workflow_run/conclusion /zen \
+            /comment/body /review/body /commits/*/message",
+        links: "/comment/html_url /review/html_url /pull_request/html_url /issue/html_url \
+            /discussion/html_url /release/html_url /workflow_run/html_url /compare /repository/html_url",
+        status: "",
+        sequence: "",
+    },
+    Preset {
+        name: "grafana",
+        title: "/title",
+        message: "/message",
+        links: "/alerts/0/generatorURL",
+        status: "/status",
+        sequence: "/groupKey",
+    },
+];
+
+impl Preset {
+    pub(in crate::web::channels) fn named(name: &[u8]) -> Option<&'static Self> {
+        PRESETS
+            .iter()
+            .find(|preset| name.eq_ignore_ascii_case(preset.name.as_bytes()))
+    }
+
+    pub(super) fn value(&self, field: Field, filler: &mut Filler<'_>) -> String {
+        match field {
+            Field::Title => filler.text(self.title, false),
+            Field::Message => filler.text(self.message, false),
+            Field::Click => {
+                let mut links = self.links.split(' ').map(|link| filler.value(link, ""));
+                links.find(|link| !link.is_empty()).unwrap_or_default()
+            }
+            Field::Tags => match &*filler.value(self.status, "") {
+                "firing" => "rotating_light".to_owned(),
+                "resolved" => "white_check_mark".to_owned(),
+                _ => String::new(),
+            },
+            Field::Priority => String::new(),
+        }
+    }
+
+    /// Whether the document is an event that this preset knows.
+    pub(super) fn fits(&self, filler: &Filler<'_>) -> bool {
+        self.message
+            .split(' ')
+            .any(|pointer| !filler.value(pointer, "").is_empty())
+    }
+
+    pub(super) fn state(&self, filler: &Filler<'_>) -> State {
+        if filler.value(self.status, "") == "resolved" {
+            State::Resolved
+        } else {
+            State::Open
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! The formats of Slack and Discord, presets, and updates of alerts (spec: Q3.12).
+
+use black_box::{Binary, Server, TempDir};
+use serde_json::{Value, json};
+
+use super::alerts::ntfy;
+use super::{ask, messages, payloads};
+
+black_box::shared! {
+    a_chat_message_becomes_a_title_and_a_text,
+    another_document_loses_no_field,
+    a_preset_resolves_its_alert_on_both_routes,
+    an_update_finds_its_alert_in_the_archive_after_a_restart,
+    a_key_changes_only_its_own_alerts,
+    an_unusual_update_still_arrives,
+}
+
+const READER: &str = "reader-0123456789abcdef";
+const NAS: &str = "nas-0123456789abcdefghi";
+const EVE: &str = "eve-0123456789abcdefghi";
+
+/// The response to a request, and the message that it has published.
+struct Sent {
+    response: Value,
+    id: String,
+    text: String,
+}
+
+fn send_as(server: &Server, key: &str, request: &str, body: &str) -> Sent {
+    let (status, response) = ntfy(
+        server,
+        request,
+        &format!("Authorization: Bearer {key}\r\n"),
+        body.as_bytes(),
+    );
+    assert_eq!(status, 200, "{response}");
+    let newest = messages(server, &format!("/mles/c/messages?last=1&key={READER}")).remove(0);
+    let field = |name: &str| newest[name].as_str().unwrap_or_default().to_owned();
+    Sent {
+        response,
+        id: field("id"),
+        text: field("payload"),
+    }
+}
+
+fn send(server: &Server, request: &str, body: &str) -> Sent {
+    send_as(server, NAS, request, body)
+}
+
+fn with_keys(dir: &TempDir) -> String {
+    let rules =
+        format!("reader {READER} read+write+moderate c\nnas {NAS} write c\neve {EVE} write c\n");
+    format!("--ntfy --keys {}", dir.file("keys", rules))
+}
+
+fn a_chat_message_becomes_a_title_and_a_text(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let text = |text: &str| json!({"type": "mrkdwn", "text": text});
+    let blocks = json!([
+        {"type": "header", "text": text("Shop")},
+        {"type": "divider"},
+        {"type": "section", "fields": [text("a &lt; b"), text("<https://h/(1)|log>")]},
+        {"type": "actions", "elements": [{"type": "button", "text": text("Open"), "value": "v", "url": "https://h/"}]},
+    ]);
+    let words = json!([{"type": "text", "text": "two "}, {"type": "text", "text": "words", "style": {"bold": true}}]);
+    #[rustfmt::skip]
+    let cases = [
+        (json!({"text": "Shop\n<!channel>", "attachments": [{"color": "#f00", "blocks": blocks}]}),
+            "**Shop**\n@channel\na < b\n[log](https://h/%281%29)\n[Open](https://h/)"),
+        (json!({"content": "@everyone", "embeds": [{"title": "Shop", "color": 1,
+            "fields": [{"name": "Since", "value": "<t:60:F>", "inline": true}]}, {"title": "Two"}]}),
+            "**Shop**\n@everyone\nSince: 1970-01-01T00:01:00Z\nTwo"),
+        (json!({"attachments": [{"fields": [{"title": "Load", "value": 9}], "host": "nas"}]}), "Load: 9\nhost: nas"),
+        (json!({"attachments": [{"fallback": "down"}]}), "down"),
+        (json!({"embeds": [{"title": "Shop"}]}), "**Shop**"),
+        (json!({"text": "hi", "attachments": [], "blocks": [{"type": "divider"}]}), "hi"),
+        (json!({"blocks": [{"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": words}]}]}),
+            "two words"),
+        (json!({"embeds": [{"description": "x (priority urgent)"}]}), "x (priority urgent) "),
+    ];
+    for (body, expected) in cases {
+        let Sent { response, text, .. } = send(&server, "POST /mles/c/webhook", &body.to_string());
+        assert_eq!(text, expected);
+        assert_eq!(
+            (&response["ok"], response.get("warning")),
+            (&json!(true), None)
+        );
+    }
+    let titled = send(
+        &server,
+        "POST /mles/c/webhook?title=Own",
+        r#"{"embeds":[{"title":"Shop"}]}"#,
+    );
+    assert_eq!(titled.text, "**Own**\nShop");
+}
+
+fn another_document_loses_no_field(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let deep = format!(r#"{{"blocks":{}1{}}}"#, "[".repeat(2000), "]".repeat(2000));
+    let bodies = [
+        r#"{"order":1,"attachments":[{"title":"a"}]}"#,
+        r#"{"text":"hi","attachments":[{"name":"a.pdf","type":"pdf"}]}"#,
+        r#"{"text":"hi","blocks":[{"height":7}]}"#,
+        r#"{"text":"hi","blocks":7}"#,
+        r#"{"embeds":[{"fields":[]}]}"#,
+        r#"{"status":"firing","other":1}"#,
+        &deep,
+    ];
+    for query in ["", "?template=alertmanager"] {
+        for body in bodies {
+            let sent = send(&server, &format!("POST /mles/c/webhook{query}"), body);
+            assert_eq!(
+                (&*sent.text, sent.response["warning"].is_null()),
+                (body, query.is_empty())
+            );
+        }
+    }
+}
+
+fn a_preset_resolves_its_alert_on_both_routes(binary: &Binary) {
+    for path in ["/c", "/mles/c/webhook"] {
+        let server = Server::start(binary, "--ntfy");
+        let report = |status: &str| {
+            let body = json!({"status": status, "title": status, "message": "m", "groupKey": "g"});
+            send(
+                &server,
+                &format!("POST {path}?template=grafana&priority=5"),
+                &body.to_string(),
+            )
+        };
+        let Sent { id, text, response } = report("firing");
+        assert_eq!(
+            text,
+            "**firing**\nm (tags rotating_light,sid~g) (priority urgent)"
+        );
+        assert_eq!(response.get("warning"), None);
+        let tags = "white_check_mark,sid~g,sid~:resolved,sid~:calmed";
+        assert_eq!(
+            report("resolved").text,
+            format!("**resolved**\nm (tags {tags}) (corrects {id})")
+        );
+        assert_eq!(
+            report("firing").text,
+            text,
+            "the next outage is a new alert"
+        );
+        let comment = r#"{"action":"created","sender":{"login":"bob"},"repository":{"full_name":"a/b"},
+            "issue":{"title":"Typo","html_url":"https://h/1"},"comment":{"body":"Yes","html_url":"https://h/1#c"}}"#;
+        let sent = send(&server, &format!("POST {path}?template=github"), comment);
+        assert_eq!(
+            sent.text,
+            "**a/b Typo**\nbob created Yes (link https://h/1#c)"
+        );
+    }
+}
+
+fn an_update_finds_its_alert_in_the_archive_after_a_restart(binary: &Binary) {
+    let dir = TempDir::new();
+    let file = dir.path().join("history.db");
+    let options = format!(
+        "{} --limit 2 --keep c=forever --history-file {}",
+        with_keys(&dir),
+        file.display()
+    );
+    let server = Server::start(binary, &options);
+    let first = send(&server, "POST /c/a", "1").id;
+    let unnamed = send(&server, "POST /c", "x");
+    (0..3).for_each(|_| _ = send(&server, "POST /c", "later"));
+    server.stop();
+    let server = Server::start(binary, &options);
+    let in_json = r#"{"topic":"c","sequence_id":"a","message":"2"}"#;
+    for (request, body) in [
+        ("POST /c?sid=a", "2"),
+        ("POST /", in_json),
+        ("POST /mles/c/webhook?sequence-id=/sequence_id", in_json),
+    ] {
+        assert_eq!(
+            send(&server, request, body).text,
+            format!("2 (tags sid~a) (corrects {first})")
+        );
+    }
+    let by_id = format!("DELETE /c/{}", unnamed.response["id"].as_str().unwrap());
+    assert!(
+        send(&server, &by_id, "")
+            .text
+            .ends_with(&format!("(corrects {})", unnamed.id))
+    );
+    let deletion = format!("DELETE /mles/c/messages/{first}?key={READER}");
+    assert_eq!(ask(&mut server.tls(), &deletion, "", b"").status, 204);
+    assert_eq!(send(&server, "POST /c/a", "3").text, "3 (tags sid~a)");
+}
+
+fn a_key_changes_only_its_own_alerts(binary: &Binary) {
+    let dir = TempDir::new();
+    let server = Server::start(binary, &with_keys(&dir));
+    let own = send(&server, "POST /c/a", "leak").id;
+    let foreign = send_as(&server, EVE, "DELETE /c/a", "");
+    assert!(foreign.response["warning"].is_string() && !foreign.text.contains("corrects"));
+    let other = send_as(&server, EVE, "POST /c/a", "1").id;
+    assert!(
+        send_as(&server, EVE, "POST /c/a", "2")
+            .text
+            .contains(&other)
+    );
+    send_as(&server, EVE, "POST /mles/c", "x (tags sid~a,sid~:deleted)");
+    assert_eq!(ntfy(&server, "PUT /c/a/clear", "", b"").0, 403);
+    let cleared = format!("Cleared: a (tags sid~a,sid~:cleared) (priority min) (corrects {own})");
+    assert_eq!(send(&server, "PUT /c/a/clear", "").text, cleared);
+    let events = messages(&server, &format!("/c/json?poll=1&key={READER}"));
+    let of_alert = events.iter().filter(|event| event["sequence_id"] == "a");
+    assert_eq!(
+        Vec::from_iter(of_alert.map(|event| &event["event"])),
+        ["message", "message_clear"]
+    );
+}
+
+fn an_unusual_update_still_arrives(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    for id in ["a".repeat(64), "a".repeat(65), "%ff%20,)".to_owned()] {
+        let request = format!("POST /c/{id}?name=NAS&tags=1,2,3,4,5,6,7,8,9,10");
+        let first = send(&server, &request, "1");
+        assert_eq!(first.response["sequence_id"] == id, id.len() == 64);
+        assert!(first.response["warning"].is_string());
+        assert!(send(&server, &request, "2").text.contains(&first.id));
+    }
+    let retracted = send(&server, "POST /c/b", "1").id;
+    send(
+        &server,
+        "POST /mles/c",
+        &format!("(takes back {retracted})"),
+    );
+    send(&server, "POST /c/b", "2");
+    send(
+        &server,
+        "POST /mles/c/webhook?tags=/t",
+        r#"{"t":"sid~b","message":"x"}"#,
+    );
+    assert_eq!(
+        payloads(&server, "/mles/c/messages?last=2"),
+        ["2 (tags sid~b)", "x (tags sid-b)"]
+    );
+    let file = send(&server, "PUT /c/b?filename=a.txt", "x");
+    assert_eq!(file.response["sequence_id"], "b");
+    assert!(send(&server, "DELETE /c/b", "").text.contains(&file.id));
+}

@@ -37,16 +37,16 @@ export class Alarms {
   /**
    * Shows an alarm, unless the service worker has shown it.
    *
-   * @param {{ id: string, title: string, body: string, isUrgent: boolean }} alarm
+   * @param {{ id: string, replaces?: string, title: string, body: string, isUrgent: boolean }} alarm
    */
-  show({ id, title, body, isUrgent }) {
+  show({ id, replaces, title, body, isUrgent }) {
     return this.#enqueue(async () => {
       const shown = await this.#shown();
       if (shown.some((alarm) => idOf(alarm) === id)) return;
       for (const old of shown.slice(0, 1 - ALARMS_MAX)) this.#close(old);
       const options = {
         body,
-        tag: `${id}\n${this.#channel}`,
+        tag: [id, this.#channel, replaces].filter(Boolean).join('\n'),
         data: this.#channel,
         requireInteraction: isUrgent,
         silent: !this.#sounds.take(performance.now()),

@@ -102,3 +102,14 @@ test('the page closes an alarm that release 0.2.0 has shown', async () => {
   await alarms.close((id) => id === idOf(1));
   assert.deepEqual(shown('title'), []);
 });
+
+test('an update replaces the alarm of its own sender, and a clear is silent (N2.7)', async () => {
+  const { push, shown, sounds } = device();
+  const replaces = idOf(1);
+  await push({ id: idOf(1), priority: 'urgent', text: 'down' });
+  await push({ id: idOf(2), replaces, priority: 'high', text: 'fine', uid: 'eve' });
+  assert.deepEqual(shown('body'), ['NAS: down', 'eve: fine']);
+  await push({ id: idOf(3), replaces, priority: 'high', text: 'slow' });
+  await push({ id: idOf(4), replaces, priority: 'min', text: 'Cleared' });
+  assert.deepEqual([shown('body'), sounds.length], [['eve: fine', 'NAS: Cleared'], 3]);
+});

@@ -208,7 +208,7 @@ function followStorage() {
     const { status } = channel.state;
     if (record !== undefined && (status === 'elsewhere' || status === 'idle')) {
       channel.isKept ||= channel.isLasting; // each window adds a granted channel, but only one stores it
-      Object.assign(channel, { bell: record.bell, onlyMentions: record.onlyMentions === true });
+      Object.assign(channel, { bell: record.bell, onlyMentions: record.onlyMentions === true, isQuiet: record.isQuiet === true });
       if (channel.private && record.private) channel.private = record.private; // its title is chosen after the join
       channel.model.conversation.reading.adopt(storedMark(record, Date.now()));
       if (channel !== visible && status === 'elsewhere') Object.assign(channel, { draft: record.draft ?? '', context: record.context ?? null });
@@ -261,7 +261,7 @@ on('readElsewhere', (channel) => {
   closeNotifications(channel);
 });
 on('message', (channel) => {
-  if (channel === visible && isAway() && channel.model.conversation.reading.unread.count === 0) missed += 1;
+  if (channel === visible && !channel.isQuiet && isAway() && channel.model.conversation.reading.unread.count === 0) missed += 1;
 });
 
 $('back').addEventListener('click', () => (history.state?.isFromList ? history.back() : openList()));

@@ -86,6 +86,7 @@ export class Channel {
       const { isKept = false, needsKey = false, remembersKey = false, bell = channel.bell, shownAt = 0, draft = '' } = record;
       Object.assign(channel, { isKept, needsKey, remembersKey, bell, onlyMentions: record.onlyMentions === true, isGranted: record.isGranted === true, shownAt, draft: String(draft) });
       channel.context = typeof record.context?.summary === 'string' ? record.context : null;
+      channel.isQuiet = record.isQuiet === true;
       channel.#latestAt = Number(record.latestAt) || 0;
       // A device that had to be `Bob-2` tries `Bob` again, unless its waiting texts begin with the old name.
       const name = (storedItems(record).length === 0 && record.invitation?.name) || record.name;
@@ -111,7 +112,19 @@ export class Channel {
 
   /** The Unix time in ms by which the list is ordered. */
   get latestAt() {
-    return latestOf(this.model)?.entry.time ?? this.#latestAt;
+    if (!this.isQuiet) return latestOf(this.model)?.entry.time ?? this.#latestAt;
+    this.#latestAt = Math.max(this.#latestAt, this.model.conversation.reading.important.at(-1)?.entry.time ?? 0);
+    return this.#latestAt;
+  }
+
+  /** Whether only alarms and mentions count as unread, and move the channel in the list. */
+  get isQuiet() {
+    return this.model.conversation.reading.isQuiet;
+  }
+
+  set isQuiet(isQuiet) {
+    this.#latestAt = this.latestAt;
+    this.model.conversation.reading.isQuiet = isQuiet;
   }
 
   get title() {
@@ -187,11 +200,11 @@ export class Channel {
   /** Updates the record in localStorage, unless another window has the channel. */
   keep(members = {}) {
     if (!this.isKept || this.state.status === 'elsewhere') return;
-    const { needsKey, isGranted, bell, onlyMentions, latestAt, shownAt, draft, context, refusal } = this;
+    const { needsKey, isGranted, bell, onlyMentions, isQuiet, latestAt, shownAt, draft, context, refusal } = this;
     const { mark: readMark } = this.model.conversation.reading;
     const key = this.remembersKey && this.invitation === null ? this.client.key : '';
     const people = this.hasHistory && { people: this.keepsCopy ? this.people : undefined };
-    saved.keep(this.name, { key, ...people, ...this.model.storedNotes, needsKey, isGranted, bell, onlyMentions, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
+    saved.keep(this.name, { key, ...people, ...this.model.storedNotes, needsKey, isGranted, bell, onlyMentions, isQuiet, readMark, readUntil: undefined, latestAt, shownAt, draft, context, refusal, retriedAt: this.#retriedAt, ...members });
   }
 
   /** Starts or deletes the device's copy, after the user has chosen what to remember. */
@@ -318,7 +331,7 @@ export class Channel {
     const item = this.#canRetract(message) ? this.send(writeText(client.name, writeReference({ kind: 'takeBack', id: message.firstId }))) : null;
     const retraction = item && { get accepted() { return item.outgoing?.accepted ?? false; } };
     // An edit can name anybody's message as its original. The server checks the sender, except for a moderator.
-    const lacksOriginal = message.isStandIn && message.state !== 'deleted';
+    const lacksOriginal = message.isStandIn && message.state !== 'deleted' && message.versions[0]?.id !== message.firstId;
     const leavesOriginal = lacksOriginal && (client.moderate || this.private !== null);
     const original = lacksOriginal && !leavesOriginal ? [message.firstId] : [];
     const isEdit = ({ entry, outgoing }) => entry.role === 'correction' && entry.target === message.firstId && outgoing !== undefined;

@@ -28,11 +28,21 @@ const MAIL_ADDRESS = /[a-z\d][\w.+-]{0,63}@(?:[\w\u00c0-\u024f-]{1,63}\.){1,8}[a
 /** Only the international form: national numbers look like dates, amounts and order numbers. */
 const PHONE_NUMBER = /\+[1-9](?:[ \u00a0/-]?(?:\d|\(\d{1,4}\))){6,15}/;
 
+/** A link in Markdown. Its label may contain brackets, and its address parentheses. */
+const LABELLED_LINK =
+  /!?\[(?<label>(?:[^[\]\n]|\[[^[\]\n]{0,40}\]){1,200})\]\((?<address>https?:\/\/(?:[^\s()]|\([^\s()]{0,100}\)){1,2000})\)/;
+
+/** A line of a crontab, such as `* * * * *`, is no item of a list. */
+const BULLET = /^(?<indent> {0,8})[-*] (?=\S)(?![-*][ /])/;
+
 /** Everything whose inside is not formatted, and the markers of bold and italic text. */
 const TOKEN = new RegExp(
   [
     '```\\n?(?<block>[^]+?)\\n?```\\n?',
     '`(?<code>[^`\\n]+)`',
+    '^#{1,6} (?<heading>[^\\s#][^\\n]{0,199})$',
+    BULLET.source,
+    LABELLED_LINK.source,
     `(?<web>${WEB_ADDRESS.source})`,
     `(?<mail>${MAIL_ADDRESS.source})`,
     `(?<phone>${PHONE_NUMBER.source})`,
@@ -40,7 +50,7 @@ const TOKEN = new RegExp(
     '\\n',
     '[a-z\\d]+', // skips a word, so that no address starts inside it
   ].join('|'),
-  'gi',
+  'gim',
 );
 
 /** @type {Record<string, StyledSpan['type'] | undefined>} */
@@ -111,6 +121,26 @@ function spanOf({ groups = {}, index, input }) {
 }
 
 /**
+ * Reads a heading, the bullet of a list, or a link. A label can claim anything, so it stays a text,
+ * and the link is the host as the browser reads it.
+ *
+ * @param {RegExpExecArray} match A match of `TOKEN`.
+ * @returns {(Span | string)[] | null}
+ */
+function markdownOf({ groups = {} }) {
+  const { heading, indent, label, address } = groups;
+  if (heading !== undefined) return [{ type: 'bold', children: parseFormatting(heading) }];
+  if (indent !== undefined) return [`${indent}• `];
+  if (address === undefined) return null;
+  try {
+    const { href, host } = new URL(address);
+    return [`${label} (`, { type: 'link', text: host, href }, ')'];
+  } catch {
+    return null;
+  }
+}
+
+/**
  * Recognizes the output of commands such as `df`, whose columns need a fixed-width font.
  *
  * @param {string} text
@@ -140,9 +170,9 @@ export function parseFormatting(message) {
   let copied = 0; // the length of the text that is in `parts`
   let spans = 0;
 
-  /** @param {number} from @param {number} to @param {Span | string} part */
-  function add(from, to, part) {
-    parts.push(text.slice(copied, from), part);
+  /** @param {number} from @param {number} to @param {(Span | string)[]} added */
+  function add(from, to, ...added) {
+    parts.push(text.slice(copied, from), ...added);
     copied = to;
   }
 
@@ -168,7 +198,11 @@ export function parseFormatting(message) {
   const tokens = new RegExp(TOKEN);
   for (let match; spans < SPANS_MAX && (match = tokens.exec(text)) !== null;) {
     const span = spanOf(match);
-    if (span !== null) {
+    const markdown = markdownOf(match);
+    if (markdown !== null) {
+      add(match.index, tokens.lastIndex, ...markdown);
+      spans += countOf(join(markdown));
+    } else if (span !== null) {
       if (span.type === 'link') tokens.lastIndex = match.index + span.text.length;
       if (span.type === 'codeBlock') open.clear();
       add(match.index, tokens.lastIndex, span);
@@ -181,6 +215,14 @@ export function parseFormatting(message) {
   }
   return join([...parts, text.slice(copied)]);
 }
+
+/** @type {(spans: Span[]) => number} The elements that spans create. */
+const countOf = (spans) =>
+  spans.reduce(
+    (sum, span) =>
+      sum + ('children' in span ? 1 + countOf(span.children) : Number(span.type !== 'text')),
+    0,
+  );
 
 /**
  * Merges adjacent pieces of text into one span.

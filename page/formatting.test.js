@@ -39,7 +39,6 @@ test('ordinary uses of the markers stay unchanged', () => {
     'rm *.log *.tmp build/*',
     'ls /srv/*/logs/*',
     '*/5 * * * * backup',
-    '* one\n* two',
     '*not\nacross lines*',
     'Lehrer*innen und Schüler*innen',
     '*** __ ** `` ¯\\_(ツ)_/¯',
@@ -122,4 +121,19 @@ test('repetitive text does not take quadratic time', () => {
       assert.ok(seconds < 2, `${JSON.stringify([start, unit])} took ${seconds} s`);
     }
   }
+});
+
+test('headings, lists and links of Markdown are readable, and a link shows its host', () => {
+  expectAll([
+    ['## New `x`\n- **a** 1\n  * b', 'bold<New code<x>>\n• bold<a> 1\n  • b'],
+    ['[[1] log](https://a.example/x_(y)).', '[1] log (link<a.example|https://a.example/x_(y)>).'],
+    [
+      '[www.bank.example](https://bank.example@b.example)',
+      'www.bank.example (link<b.example|https://bank.example@b.example/>)',
+    ],
+    ['```\n# a\n- b\n```', 'codeBlock<# a\n- b>'],
+    ...['[a](javascript:alert(1))', '[a](https://[)', '#1 a - b', '-5 °C', '* * * * * run'].map(
+      (text) => [text, text],
+    ),
+  ]);
 });

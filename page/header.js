@@ -3,7 +3,7 @@
 // What stands around the conversation of the shown channel: the header, the state of the connection, and the dialogs.
 
 import { HERE, secrets } from './address.js';
-import { channels } from './channel.js';
+import { channels, save } from './channel.js';
 import { confirmStep } from './confirm.js';
 import { $, arrows, element, emit, face, label, nameElement, on, setText } from './dom.js';
 import { bellOf, offersBell, setBell } from './notifications.js';
@@ -101,6 +101,8 @@ function showBellMenu() {
   $('offer').hidden = true;
   $('bell-mentions').hidden = channel.private !== null;
   for (const choice of Object.keys(BELL_TEXTS)) $(`bell-${choice}`).setAttribute('aria-pressed', String(choice === bellOf(channel)));
+  $('bell-quiet').setAttribute('aria-pressed', String(channel.isQuiet));
+  $('bell-advice').hidden = matchMedia('(display-mode: standalone)').matches;
   $('bell-menu').showModal();
   $(`bell-${bellOf(channel)}`).focus();
 }
@@ -137,6 +139,12 @@ for (const id of ['offer-yes', 'offer-no']) {
 }
 $('bell').addEventListener('click', showBellMenu);
 for (const choice of Object.keys(BELL_TEXTS)) $(`bell-${choice}`).addEventListener('click', () => setBell(channel, choice));
+$('bell-quiet').addEventListener('click', () => {
+  if (channel.state.status === 'elsewhere') channel.connect(true); // only the window with the connection stores the choice
+  channel.isQuiet = !channel.isQuiet;
+  save();
+  emit('change', channel);
+});
 arrows($('bell-menu'), 'button');
 $('people-open').addEventListener('click', showPeople);
 $('leave').addEventListener('click', () => {

@@ -77,8 +77,8 @@ function bodyOf(channel, { author, summary, alert, body }) {
 /** The server pushes a missed alarm, and the user may have dismissed that notification. */
 function showAlarm(channel, message) {
   if (!message.entry.isLive && isPushed(channel)) return;
-  const isUrgent = message.alert.priority === 'urgent';
-  alarmsOf(channel).show({ id: message.id, title: titleOf(channel, message), body: bodyOf(channel, message), isUrgent });
+  const [isUrgent, replaces] = [message.alert?.priority === 'urgent', message.isStandIn ? message.firstId : undefined];
+  alarmsOf(channel).show({ id: message.id, replaces, title: titleOf(channel, message), body: bodyOf(channel, message), isUrgent });
 }
 
 /** The user looks at the channel. */
@@ -245,10 +245,12 @@ on('message', (channel, message) => {
 });
 on('amended', (channel) => {
   const { timeline, deletions, messages } = channel.model.conversation;
-  const isGone = (id) => deletions.has(id) || (timeline.get(id) !== undefined && messages.resolveAlone(timeline.get(id)).state !== 'shown');
+  const isOutdated = ({ id, state, isCleared, update }) => state !== 'shown' || isCleared || (update !== undefined && update.id !== id);
+  const isGone = (id) => deletions.has(id) || (timeline.get(id) !== undefined && isOutdated(messages.resolveAlone(timeline.get(id))));
   if (rings(channel)) alarmsOf(channel).close(isGone);
   const shown = alerts.get(channel);
   const message = shown && channel.model.conversation.messages.resolveAlone(shown.message.entry);
+  if (message?.isCleared) return closeOrdinary(channel);
   if (shown === undefined ? channel.model.conversation.latest?.state === 'shown' : message.summary === shown.summary) return;
   if (message?.state !== 'shown') return closeOrdinary(channel);
   shown.summary = message.summary;

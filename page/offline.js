@@ -4,8 +4,8 @@
 
 const VERSION = 'Mles-Page';
 
-/** Files that an open page does not load. The browser stores the workers itself. */
-const NOT_NEEDED = /^(?:manifest\.json|icon-\d+\.png|feed\.js|(?:offline-)?worker\.js)$/;
+/** Files that the page does not need offline. The browser stores the workers itself. */
+const NOT_NEEDED = /^(?:manifest\.json|icon-\d+\.png|(?:emoji|feed)\.js|(?:offline-)?worker\.js)$/;
 
 /** @type {string[]} */
 let languagesInUse = [];

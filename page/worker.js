@@ -11,7 +11,7 @@ const texts = new URLSearchParams(self.location.search);
 const ALARMS_MAX = 10; // notifications of one channel's high and urgent messages
 const ID = /^[0-9a-f]{12}\.\d+$/;
 
-/** { channel, uid, title, text, count, id, priority, subscription }, of which all may be missing. */
+/** { channel, uid, title, text, count, id, priority, replaces, subscription }, of which all may be missing. */
 function read(data) {
   try {
     return data.json() ?? {};
@@ -48,16 +48,17 @@ async function replace(title, options) {
 
 /**
  * An alarm has its message's id and its channel as the tag, so that no other message replaces it (N2.7). An open page uses the same
- * tag (alarms.js), and may have made the sound already.
+ * tag (alarms.js), and may have made the sound already. The tag of an update also contains the id that it `replaces`.
  */
-async function showAlarm(title, options) {
+async function showAlarm(title, options, isReplaced) {
   let shown = [];
   try {
     shown = (await self.registration.getNotifications()).filter(({ tag, data }) => data === options.data && tag !== data && ID.test(tag.split('\n')[0]));
   } catch { /* the new notification matters more */ }
   const others = shown.filter(({ tag }) => tag !== options.tag).sort((a, b) => (a.timestamp ?? 0) - (b.timestamp ?? 0));
-  for (const old of others.slice(0, 1 - ALARMS_MAX)) old.close();
-  return replace(title, { ...options, renotify: false, silent: others.length < shown.length });
+  const surplus = others.filter((old) => !isReplaced(old)).slice(0, 1 - ALARMS_MAX);
+  for (const old of [...others.filter(isReplaced), ...surplus]) old.close();
+  return replace(title, { ...options, renotify: false, silent: options.silent || others.length < shown.length });
 }
 
 /** Reports the state of a subscription (N3.5). The notification has a tag of its own, so that it hides no message. */
@@ -69,14 +70,17 @@ async function warn(channel, state) {
 /** Every push shows a notification: Safari withdraws the permission otherwise. */
 async function show({ channel = '', subscription, ...told }) {
   if (subscription === 'expiring' || subscription === 'ended') return warn(channel, subscription);
-  const { name = '', uid, title, text, count, id, priority } = await isPlain(channel) ? { ...told, name: channel } : {};
+  const { name = '', uid, title, text, count, id, priority, replaces } = await isPlain(channel) ? { ...told, name: channel } : {};
   const [written, verb] = typeof text === 'string' ? [wordsOf(uid, text), REFERENCE.exec(text)?.[1]] : [];
   const isRetraction = verb === 'takes back' && written === '';
   const words = written || (isRetraction && texts.get('deleted')) || (title ? '' : texts.get('text'));
   const heading = `${tame(name) || 'Mles'}${count > 1 ? ` (${count})` : ''}${title ? `: ${tame(title)}` : ''}`;
   const body = [uid !== undefined && tame(uid), words].filter(Boolean).join(': ');
-  if (['high', 'urgent'].includes(priority) && ID.test(id)) {
-    return showAlarm(heading, { body, tag: `${id}\n${channel}`, data: channel, requireInteraction: priority === 'urgent' });
+  if ((['high', 'urgent'].includes(priority) || ID.test(replaces)) && ID.test(id)) {
+    // Anybody can name any id, so only an alarm of the same sender is replaced.
+    const isReplaced = (old) => old.tag.split('\n').includes(replaces) && old.body.split(': ')[0] === tame(uid);
+    const [tag, silent] = [[id, channel, replaces].filter(Boolean).join('\n'), ['min', 'low'].includes(priority)];
+    return showAlarm(heading, { body, tag, silent, data: channel, requireInteraction: priority === 'urgent' }, isReplaced);
   }
   return replace(heading, {
     body,

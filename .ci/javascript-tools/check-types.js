@@ -11,7 +11,7 @@ const program = ts.createProgram(files, {
   checkJs: true,
   strict: true,
   noEmit: true,
-  target: ts.ScriptTarget.ES2022,
+  target: ts.ScriptTarget.ES2023, // page/browsers.test.js rejects what Safari 15.4 lacks
   module: ts.ModuleKind.ES2022,
   moduleResolution: ts.ModuleResolutionKind.Bundler,
   types: [],

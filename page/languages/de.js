@@ -122,6 +122,11 @@ export default {
   bellAll: 'Alle Nachrichten',
   bellMentions: 'Erwähnungen und dringende Nachrichten',
   bellNone: 'Aus',
+  installAdvice:
+    'Installiere diese Seite über das Menü deines Browsers. Sonst kann er ihre Benachrichtigungen beenden, wenn du sie selten öffnest.',
+  quietChannel: 'Ruhiger Kanal',
+  quietLead:
+    'Nur Erwähnungen und dringende Nachrichten zählen als ungelesen und rücken den Kanal nach oben. Benachrichtigungen bleiben unverändert.',
   bellOpen: 'Du wirst benachrichtigt, solange diese Seite geöffnet ist.',
   bellClosed: 'Du wirst benachrichtigt, auch wenn diese Seite geschlossen ist.',
   bellTooLong:
@@ -221,6 +226,7 @@ export default {
   copy: 'Text kopieren',
   copied: 'Kopiert.',
   correct: 'Bearbeiten',
+  cleared: 'erledigt',
   corrected: 'bearbeitet',
   delete: 'Löschen',
   deleted: 'Gelöscht',

@@ -119,6 +119,11 @@ export default {
   bellAll: 'All messages',
   bellMentions: 'Mentions and urgent messages',
   bellNone: 'Off',
+  installAdvice:
+    'Install this page from your browser’s menu. Otherwise the browser may end its notifications if you rarely open it.',
+  quietChannel: 'Quiet channel',
+  quietLead:
+    'Only mentions and urgent messages count as unread and move the channel up. Notifications stay as they are.',
   bellOpen: 'You will be notified while this page is open.',
   bellClosed: 'You will be notified, even while this page is closed.',
   bellTooLong:
@@ -216,6 +221,7 @@ export default {
   copy: 'Copy text',
   copied: 'Copied.',
   correct: 'Edit',
+  cleared: 'cleared',
   corrected: 'edited',
   delete: 'Delete',
   deleted: 'Deleted',

@@ -120,6 +120,11 @@ export default {
   bellAll: 'Todos los mensajes',
   bellMentions: 'Menciones y mensajes urgentes',
   bellNone: 'Desactivadas',
+  installAdvice:
+    'Instala esta página desde el menú del navegador. Si no, el navegador puede desactivar sus notificaciones si la abres poco.',
+  quietChannel: 'Canal discreto',
+  quietLead:
+    'Solo las menciones y los mensajes urgentes cuentan como no leídos y suben el canal en la lista. Las notificaciones no cambian.',
   bellOpen: 'Recibirás notificaciones mientras esta página esté abierta.',
   bellClosed: 'Recibirás notificaciones, aunque esta página esté cerrada.',
   bellTooLong:
@@ -217,6 +222,7 @@ export default {
   copy: 'Copiar texto',
   copied: 'Copiado.',
   correct: 'Editar',
+  cleared: 'descartado',
   corrected: 'editado',
   delete: 'Eliminar',
   deleted: 'Eliminado',

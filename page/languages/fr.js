@@ -125,6 +125,11 @@ export default {
   bellAll: 'Tous les messages',
   bellMentions: 'Mentions et messages urgents',
   bellNone: 'Désactivées',
+  installAdvice:
+    'Installez cette page depuis le menu du navigateur. Sinon, il peut désactiver ses notifications si vous l’ouvrez rarement.',
+  quietChannel: 'Canal discret',
+  quietLead:
+    'Seuls les mentions et les messages urgents comptent comme non lus et font remonter le canal. Les notifications ne changent pas.',
   bellOpen: 'Vous recevrez des notifications tant que cette page est ouverte.',
   bellClosed: 'Vous recevrez des notifications, même si cette page est fermée.',
   bellTooLong:
@@ -223,6 +228,7 @@ export default {
   copy: 'Copier le texte',
   copied: 'Copié.',
   correct: 'Modifier',
+  cleared: 'acquitté',
   corrected: 'modifié',
   delete: 'Supprimer',
   deleted: 'Supprimé',

@@ -100,3 +100,69 @@ test('names are suggested after an @ that starts a word', () => {
     assert.deepEqual(suggestMentions(draft, names).words, [], draft);
   }
 });
+
+/** A page that has missed an urgent alert, and a text after it. */
+async function withAlarm() {
+  const server = new FakeServer();
+  const page = await Page.open(server);
+  const { id } = server.publish('**Down**\nnas (tags fire,sid~a) (priority urgent)');
+  server.publish('between');
+  async function update(text, options) {
+    server.publish(`${text} (corrects ${id})`, options);
+    await settle();
+    return [page.texts, page.unread, page.model.conversation.reading.urgent?.summary];
+  }
+  return { page, update };
+}
+
+test('an update replaces the whole alert, which moves only if it needs attention again', async () => {
+  const { page, update } = await withAlarm();
+  assert.deepEqual(await update('**Up**\nnas (tags sid~a,sid~:calmed)'), [
+    ['Up – nas*', 'between'],
+    '2',
+    undefined,
+  ]);
+  const { conversation } = page.model;
+  conversation.markRead(conversation.timeline.last);
+  assert.deepEqual(await update('again (tags x,sid~a) (priority urgent)'), [
+    ['between', 'again*'],
+    '1',
+    'again',
+  ]);
+  assert.deepEqual(
+    [conversation.latest.alert.tags, conversation.latest.targets.length],
+    [['x'], 3],
+  );
+});
+
+test('a cleared alert keeps its text, a deleted one loses it, and neither is unread', async () => {
+  for (const [flag, text] of [
+    ['cleared', 'Down – nas*'],
+    ['deleted', 'Retracted'],
+  ]) {
+    const { update } = await withAlarm();
+    assert.deepEqual(await update(`x (tags sid~a,sid~:${flag}) (priority min)`), [
+      [text, 'between'],
+      '1',
+      undefined,
+    ]);
+  }
+});
+
+test('nobody updates, clears or deletes the alert of another sender', async () => {
+  for (const flag of ['', ',sid~:cleared', ',sid~:deleted']) {
+    const { update } = await withAlarm();
+    const [texts, , urgent] = await update(`x (tags sid~a${flag})`, { uid: 'carol' });
+    assert.deepEqual([texts[0], texts.length, urgent], ['Down – nas', 3, 'Down – nas']);
+  }
+});
+
+test('a quiet channel counts only alarms and mentions', async () => {
+  const server = new FakeServer();
+  const page = await Page.open(server);
+  page.model.conversation.reading.isQuiet = true;
+  for (const text of ['11.1', '**Cellar**\n11.2', '@carol', '@alice', 'x (priority high)'])
+    server.publish(text);
+  await settle();
+  assert.equal(page.unread, '2');
+});

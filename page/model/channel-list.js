@@ -15,7 +15,7 @@ import { isReaction } from './entry.js';
  * @property {{ status: string, text?: string }} state
  * @property {import('./chat-model.js').ChatModel} model
  *
- * @typedef {{ kind: '' | 'waiting' | 'draft', sender: string | null, text: string }} Preview
+ * @typedef {{ kind: '' | 'waiting' | 'draft' | 'urgent', sender: string | null, text: string }} Preview
  */
 
 const PREVIEW_MAX = 100; // characters
@@ -31,6 +31,13 @@ export class ChannelList extends Map {
   get byLatest() {
     const dated = [...this.values()].map((channel) => ({ channel, at: channel.latestAt }));
     return dated.sort((a, b) => b.at - a.at).map(({ channel }) => channel);
+  }
+
+  /** The order of the list: channels with an unread urgent alert come before the others. */
+  get byUrgency() {
+    const all = this.byLatest;
+    const urgent = all.filter(({ model }) => model.conversation.reading.urgent !== undefined);
+    return [...new Set([...urgent, ...all])];
   }
 
   /** @returns {C | undefined} */
@@ -70,6 +77,12 @@ export function latestOf({ conversation, outbox }) {
   return waiting === undefined ? conversation.latest : conversation.messages.resolveAlone(waiting);
 }
 
+/** @param {import('./messages.js').Message} message */
+function startOf({ alert, body, summary }) {
+  const parts = alert?.title && body ? [alert.title, body] : [summary];
+  return parts.map((part) => withoutFormatting(part.slice(0, PREVIEW_MAX))).join(' – ');
+}
+
 /**
  * Returns the second line of a channel's row.
  *
@@ -82,6 +95,8 @@ export function previewOf(channel, isShown) {
   if (hasEnded || state.status === 'elsewhere') {
     return { kind: 'waiting', sender: null, text: state.text ?? '' };
   }
+  const { urgent } = channel.model.conversation.reading;
+  if (urgent !== undefined) return { kind: 'urgent', sender: urgent.author, text: startOf(urgent) };
   if (draft.trim() !== '' && !isShown) {
     return { kind: 'draft', sender: t('draft'), text: draft.slice(0, PREVIEW_MAX) };
   }
@@ -90,5 +105,5 @@ export function previewOf(channel, isShown) {
     return { kind: '', sender: null, text: state.status === 'waiting' ? t('disconnected') : '' };
   }
   const sender = latest.isOwn ? t('you') : latest.author;
-  return { kind: '', sender, text: withoutFormatting(latest.summary.slice(0, PREVIEW_MAX)) };
+  return { kind: '', sender, text: startOf(latest) };
 }

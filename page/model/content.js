@@ -6,6 +6,7 @@ import { escapeText, findMentions, readAlert, readCaptioned } from '../alerts.js
 import { guessText } from '../binary-message.js';
 import { imageType, isSender, readFile, readImage, readReference, readText } from '../chat.js';
 import { bridgeOf } from '../names.js';
+import { updateOf } from './sequence.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -20,6 +21,7 @@ import { bridgeOf } from '../names.js';
  * @property {string} [mediaType] Of an image.
  * @property {string} [fileName]
  * @property {import('../alerts.js').Alert} [alert] Of a text with a title or markers, or a caption.
+ * @property {import('./sequence.js').Update} [update] Of a correction that replaces a whole alert.
  * @property {Set<string>} [mentions] The mentioned words, in lower case.
  */
 
@@ -91,7 +93,9 @@ function read({ data, uid, caption }, names) {
     const guessed = guessText(bytes);
     if (guessed !== null) return { type: 'text', name, text: guessed, bytes };
   }
-  const parts = reference === null ? readParts(text) : { text: reference.text };
+  const update = reference?.kind === 'correction' ? updateOf(readAlert(text)) : undefined;
+  const parts =
+    reference === null || update ? { ...readParts(text), update } : { text: reference.text };
   const mentions = findMentions(text);
   return { type: 'text', name, ...parts, wholeText: text, quote: reference?.quote, mentions };
 }

@@ -4,6 +4,7 @@
 
 import { readAlert, readCaptioned, readReaction } from '../alerts.js';
 import { isSender, readReference, readText, writeReference, writeText } from '../chat.js';
+import { updateOf } from './sequence.js';
 
 /**
  * @typedef {import('../mles.js').Message} Outgoing A message that the client is sending.
@@ -154,6 +155,8 @@ export function setPayload(entry, data) {
       ? readAlert(readText(data, new Set(), entry.uid).text)
       : readCaptioned(data)?.caption;
   if (alert?.priority === 'min' || alert?.priority === 'low') entry.isQuiet = true;
+  if (entry.role === 'correction' && alert && updateOf(alert)?.state === 'deleted')
+    entry.role = 'takeBack';
 }
 
 /**

@@ -10,6 +10,7 @@ import { t } from '../strings.js';
 import { contentOf } from './content.js';
 import { compareEntries, hasId, isAmendment, isReaction, reactionOf, serverIdOf } from './entry.js';
 import { Reactions } from './reactions.js';
+import { withoutSequence } from './sequence.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -20,18 +21,27 @@ import { Reactions } from './reactions.js';
 
 /** Edits of so many messages stay in memory, even if their originals do not. */
 const AMENDED_MAX = 5000;
+/** A program can update one alert forever. So many of its edits stay in memory. */
+const EDITS_MAX = 2000;
 
 export const isVoiceMessage = (/** @type {string} */ fileName) =>
   /^voice-message\.\w+$/.test(fileName);
+
+/** @param {Entry} entry */
+const firstIdOf = (entry) => (isAmendment(entry) ? entry.target : entry.id);
 
 /** A snapshot of one message. */
 export class Message {
   /** @type {'shown' | 'retracted' | 'deleted'} */
   state = 'shown';
   isEdited = false;
+  /** The sender has declared that the alert needs no more attention. */
+  isCleared = false;
+  /** @type {Entry | undefined} The latest update of an alert. */
+  update = undefined;
   /** The operator has bound the sender's name to a key. */
   hasBadge = false;
-  /** The entry is an edit or a retraction whose original is missing. */
+  /** The entry is an edit or a retraction that is shown in place of its original. */
   isStandIn = false;
   /** @type {Quote | null} */
   quote = null;
@@ -57,7 +67,7 @@ export class Message {
     /** @type {string | null} Null if the message is not a text, or is no longer shown. */
     this.text = content.text ?? null;
     /** The title and the markers, or a caption. An edit replaces only the text. */
-    this.alert = content.alert ?? null;
+    this.alert = content.alert ? withoutSequence(content.alert) : null;
   }
 
   /** The priority is high or urgent. */
@@ -176,6 +186,8 @@ export class Messages {
     const inTimeline = known.some((it) => it.id === entry.id && this.#timeline.get(it.id) === it);
     if (inTimeline) return;
     const others = known.filter(({ id }) => id !== entry.id);
+    const oldest = others.findIndex(({ role, uid }) => role === 'correction' && uid === entry.uid);
+    if (others.length >= EDITS_MAX && oldest !== -1) others.splice(oldest, 1);
     this.#amendments.set(entry.target, [...others, entry].sort(compareEntries));
     if (this.#amendments.size <= AMENDED_MAX) return;
     const unneeded = [...this.#amendments.keys()].find((id) => !this.#timeline.get(id));
@@ -194,9 +206,73 @@ export class Messages {
    * @param {Entry} entry
    */
   isNews(entry) {
-    if (isAmendment(entry) || isReaction(entry)) return false;
+    if ((isAmendment(entry) && !this.#renews(entry)) || isReaction(entry)) return false;
     if (entry.isQuiet || entry.isDeleted || this.isOwn(entry)) return false;
-    return !this.#amendmentsBy(entry.uid, entry.id).some(({ role }) => role === 'takeBack');
+    if ((this.placeOf(entry) ?? entry).id !== entry.id) return false;
+    const changes = this.#amendmentsBy(entry.uid, firstIdOf(entry));
+    return !changes.some((change) => change.role === 'takeBack' || this.#clears(change));
+  }
+
+  /**
+   * Whether an entry replaces an alarm with an ordinary alert, such as "resolved".
+   *
+   * @param {Entry} entry
+   */
+  endsAlarm(entry) {
+    return this.#updateOf(entry)?.isCalmed === true && !entry.isQuiet && !this.isOwn(entry);
+  }
+
+  /**
+   * Whether an entry is still an alarm, or mentions the user.
+   *
+   * @param {Entry} entry
+   */
+  isImportant(entry) {
+    const { alert, mentions } = contentOf(entry, this.member.names);
+    if (alert === undefined && !mentions?.size) return false;
+    const { isAlarm, mentionsUser } = this.#amended(entry);
+    return isAlarm || mentionsUser;
+  }
+
+  /**
+   * Returns the update to whose place an alert has moved, if any.
+   *
+   * @param {Entry} entry Any version of the alert.
+   */
+  placeOf(entry) {
+    const firstId = firstIdOf(entry);
+    const changes = this.#amendments.get(firstId ?? '');
+    if (changes === undefined) return undefined;
+    const original = this.#timeline.get(firstId);
+    if (original !== undefined && !this.#isOnePerson(original.uid, entry.uid)) return undefined;
+    const isUpdate = (/** @type {Entry} */ change) =>
+      change.role === 'correction' &&
+      this.#updateOf(change) !== undefined &&
+      this.#isOnePerson(change.uid, entry.uid) &&
+      this.#timeline.get(change.id) !== undefined;
+    const renewal = changes.findLast((change) => this.#renews(change) && isUpdate(change));
+    return renewal ?? (original === undefined ? changes.find(isUpdate) : undefined);
+  }
+
+  /** @param {Entry} entry */
+  #updateOf(entry) {
+    return contentOf(entry, this.member.names).update;
+  }
+
+  /** @param {Entry} entry */
+  #clears(entry) {
+    return this.#updateOf(entry)?.state === 'cleared';
+  }
+
+  /**
+   * Whether an update needs new attention. Nobody would see it at the place of an old alert.
+   *
+   * @param {Entry} entry
+   */
+  #renews(entry) {
+    if (entry.isQuiet) return false;
+    const update = this.#updateOf(entry);
+    return update?.state === 'open' && !update.isCalmed;
   }
 
   /**
@@ -209,12 +285,14 @@ export class Messages {
     if (isReaction(entry)) return null;
     // A later edit refers to the repeated message, and must not disappear with it.
     if (entry.isRepeat && !this.#amendments.has(entry.id)) return null;
+    const place = this.placeOf(entry);
+    if (place !== undefined) return place.id === entry.id ? this.#amended(entry) : null;
     if (!isAmendment(entry)) return this.#withQuote(this.#amended(entry));
     const original = this.#timeline.get(entry.target);
     if (original !== undefined) {
       const isValid =
         this.#isOnePerson(original.uid, entry.uid) &&
-        (entry.role === 'takeBack' || original.kind === 'text');
+        (entry.role === 'takeBack' || original.kind === 'text' || this.#updateOf(entry));
       return isValid ? null : this.#asPlainText(entry);
     }
     const first = this.#amendmentsBy(entry.uid, entry.target).find(({ isDeleted }) => !isDeleted);
@@ -252,7 +330,7 @@ export class Messages {
    */
   #asPlainText(entry) {
     const message = this.#plain(entry);
-    message.text = message.content.wholeText ?? null;
+    [message.text, message.alert] = [message.content.wholeText ?? null, null];
     return message;
   }
 
@@ -264,21 +342,42 @@ export class Messages {
     const changes = message.isStandIn ? [...known, entry] : known;
     if (entry.server !== '') changes.sort(compareEntries);
     const isEdit = (/** @type {Entry} */ it) => it.role === 'correction' && !it.isDeleted;
-    const edits = entry.kind === 'text' ? changes.filter(isEdit) : [];
-    message.versions = message.isStandIn ? edits : [...message.versions, ...edits];
+    const edits = changes
+      .filter(isEdit)
+      .filter((edit) => entry.kind === 'text' || this.#updateOf(edit));
+    const original = message.isStandIn ? this.#timeline.get(entry.target) : entry;
+    const hasOriginal =
+      original && !original.isDeleted && this.#isOnePerson(original.uid, entry.uid);
+    message.versions = hasOriginal ? [original, ...edits] : edits;
     if (entry.isDeleted || (message.isStandIn && this.#deletions.has(entry.target))) {
       [message.state, message.text] = ['deleted', null];
     } else if (changes.some(({ role }) => role === 'takeBack')) {
       [message.state, message.text] = ['retracted', null];
     } else if (edits.length > 0) {
-      message.source = edits[edits.length - 1];
-      message.content = contentOf(message.source, this.member.names);
-      [message.text, message.isEdited] = [message.content.text ?? null, true];
+      this.#applyEdits(message, edits);
     }
     if (message.state !== 'shown') return Object.assign(message, { alert: null });
     message.reactions = this.reactions.tally(message.firstId, this.member.name, this.ownerOf);
     message.mentionsUser = !message.isOwn && this.#mentionsUser(message);
     return message;
+  }
+
+  /**
+   * @param {Message} message
+   * @param {Entry[]} edits
+   */
+  #applyEdits(message, edits) {
+    const versions = message.versions.filter((version) => !this.#clears(version));
+    message.source = versions.at(-1) ?? message.entry;
+    message.content = contentOf(message.source, this.member.names);
+    [message.text, message.isEdited] = [message.content.text ?? null, true];
+    message.update = edits.findLast((edit) => this.#updateOf(edit));
+    if (message.update === undefined) return;
+    const whole = versions.findLast((version) => this.#updateOf(version)) ?? versions[0];
+    const { alert } = contentOf(whole ?? message.entry, this.member.names);
+    message.alert = alert ? withoutSequence(alert) : null;
+    message.isCleared = this.#clears(message.update);
+    if (message.isCleared && message.alert !== null) message.alert.priority = 'min';
   }
 
   /**

@@ -10,13 +10,14 @@ const MINUTE_MS = 60_000;
 /**
  * An alarm has a notification of its own. An ordinary notification replaces the previous one.
  *
- * @param {import('./messages.js').Message} message A message that counts as unread.
+ * @param {import('./messages.js').Message} message A message that counts as unread, or ends an alarm.
  * @param {{ isPrivate: boolean, onlyMentions: boolean }} channel
  * @returns {'alarm' | 'ordinary' | null}
  */
 export function noticeOf(message, { isPrivate, onlyMentions }) {
   if (isPrivate) return 'ordinary';
-  if (message.isAlarm && message.id !== undefined) return 'alarm';
+  const isAlarm = message.isAlarm || message.content.update?.isCalmed;
+  if (isAlarm && message.id !== undefined) return 'alarm';
   return !onlyMentions || message.isAlarm || message.mentionsUser ? 'ordinary' : null;
 }
 

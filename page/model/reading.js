@@ -52,6 +52,8 @@ export class Reading {
   line = null;
   /** The next unread message gets the line. */
   isLineDue = true;
+  /** Only alarms and mentions count as unread. */
+  isQuiet = false;
 
   #timeline;
   #messages;
@@ -80,10 +82,29 @@ export class Reading {
    */
   get unread() {
     const entries = this.#timeline.entries.slice(this.firstUnreadIndex);
-    const news = entries.filter((entry) => this.#messages.isNews(entry));
+    const news = entries.filter((entry) => this.#counts(entry));
     const hasMore =
       news.length > UNREAD_MAX || (news.length > 0 && entries.some((it) => it.isDetached));
     return { count: Math.min(news.length, UNREAD_MAX), hasMore, first: news[0] };
+  }
+
+  /** The unread alarms and mentions, oldest first. */
+  get important() {
+    const messages = this.#messages;
+    return this.#timeline.entries
+      .slice(this.firstUnreadIndex)
+      .filter((entry) => messages.isNews(entry) && messages.isImportant(entry))
+      .map((entry) => messages.resolveAlone(entry));
+  }
+
+  /** The latest unread alert that is still urgent. */
+  get urgent() {
+    return this.important.findLast(({ alert }) => alert?.priority === 'urgent');
+  }
+
+  /** @param {Entry} entry */
+  #counts(entry) {
+    return this.#messages.isNews(entry) && (!this.isQuiet || this.#messages.isImportant(entry));
   }
 
   /** The entry below the line, if it is known. */
@@ -91,7 +112,7 @@ export class Reading {
     for (const entry of this.#timeline.entries) {
       if (covers(this.line, entry)) continue;
       if (entry.isDetached && !entry.isBridged) return undefined;
-      if (this.#messages.isNews(entry)) return entry;
+      if (this.#counts(entry)) return entry;
     }
     return undefined;
   }

@@ -231,7 +231,8 @@ export class Session {
   async #announce(entry) {
     const { conversation, history } = this.#parts;
     if (entry.isLive && entry.data === null) await history.loadPayload(entry);
-    if (conversation.messages.isNews(entry)) this.#listener.news(entry);
+    const { messages } = conversation;
+    if (messages.isNews(entry) || messages.endsAlarm(entry)) this.#listener.news(entry);
   }
 
   /** @param {MessageEvent} stub Its private ID has not arrived in time, so a page has to supply it. */

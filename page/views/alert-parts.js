@@ -42,6 +42,23 @@ function drawLink(link) {
 }
 
 /**
+ * The names of the emoji are loaded with the first tag. Without a network, a tag stays a word.
+ *
+ * @param {string} tag
+ */
+function drawTag(tag) {
+  const item = element('li', '', element('bdi', '', tag));
+  import('../emoji.js').then(
+    ({ EMOJI }) => {
+      const textContent = EMOJI.get(tag);
+      if (textContent) Object.assign(item, { className: 'symbol', title: tag, textContent });
+    },
+    () => {},
+  );
+  return item;
+}
+
+/**
  * @param {Message} message
  * @returns {HTMLElement[]} The link and the tags.
  */
@@ -49,7 +66,7 @@ export function drawAlertFoot({ alert }) {
   if (alert === null) return [];
   const parts = alert.link === null ? [] : [drawLink(alert.link)];
   if (alert.tags.length === 0) return parts;
-  const tags = alert.tags.map((tag) => element('li', '', element('bdi', '', tag)));
+  const tags = alert.tags.map(drawTag);
   const list = element('ul', 'tags', ...tags);
   list.setAttribute('aria-label', t('tags'));
   return [...parts, list];

@@ -45,20 +45,22 @@ function drawRow(channel, isShown) {
     rows.set(channel, row);
   }
   const { title, model } = channel;
-  const { unread } = model.conversation.reading;
+  const { unread, urgent, isQuiet } = model.conversation.reading;
   const { kind, sender, text } = previewOf(channel, isShown);
-  const [isRinging, time] = [rings(channel), latestOf(model)?.entry.time];
+  const [isRinging, time] = [rings(channel), (urgent ?? latestOf(model))?.entry.time];
   const today = new Date().getDate();
-  if (
-    !row.hasChanged(title, kind, sender, text, isRinging, time, today, countText(unread), isShown)
-  ) {
+  const states = [isRinging, isShown, isQuiet, urgent !== undefined];
+  if (!row.hasChanged(title, kind, sender, text, time, today, countText(unread), ...states)) {
     return row.item;
   }
   const marks = [
+    urgent ? icon('warning', t('priorityUrgent')) : '',
+    isQuiet ? icon('moon', t('quietChannel')) : '',
     channel.private ? icon('lock', t('isPrivate')) : '',
     isRinging ? icon('bell', t('notifyMe')) : '',
   ];
   const heading = element('span', 'title', nameElement(title), ...marks);
+  row.link.classList.toggle('alarming', urgent !== undefined);
   row.link.href = channel.hash;
   row.link.setAttribute('aria-current', isShown ? 'page' : 'false');
   row.link.replaceChildren(
@@ -79,7 +81,7 @@ function drawRow(channel, isShown) {
 /** @param {Channel | null} shown The channel that is visible beside the list. */
 export function showList(shown) {
   const focused = /** @type {HTMLElement | null} */ (document.activeElement);
-  const ordered = channels.byLatest;
+  const ordered = channels.byUrgency;
   for (const [channel, { item }] of rows) {
     if (ordered.includes(channel)) continue;
     item.remove();

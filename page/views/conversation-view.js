@@ -296,6 +296,8 @@ export async function goTo(id, found, standIn) {
   const entry = timeline.get(id);
   if (entry === undefined && standIn !== undefined) return goTo(standIn.id, standIn);
   if (entry && model.conversation.messages.resolve(entry) === null) {
+    const place = model.conversation.messages.placeOf(entry);
+    if (place !== undefined && place.id !== id) return goTo(place.id);
     // An edit has no row of its own.
     if (timeline.get(entry.target)) return goTo(entry.target ?? '');
   }

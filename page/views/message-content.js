@@ -52,7 +52,12 @@ function drawSpan(span) {
   }
   if ('href' in span) {
     const target = span.type === 'phone' ? '' : '_blank';
-    return make('a', { href: span.href, target, rel: 'noopener noreferrer nofollow' }, span.text);
+    // With a direction of its own, the text before a link cannot reverse its host.
+    return make(
+      'a',
+      { href: span.href, dir: 'ltr', target, rel: 'noopener noreferrer nofollow' },
+      span.text,
+    );
   }
   if (span.type === 'codeBlock')
     return make('code', { className: 'block', tabIndex: 0 }, span.text);

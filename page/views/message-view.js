@@ -141,7 +141,7 @@ export class MessageView {
     const { state, text, source } = message;
     const isStub = state === 'shown' && source.data === null;
     const stub = isStub ? [source.payloadState, source.fileName] : [];
-    if (!this.#hasChanged.content(state, text ?? source.data, ...stub)) return;
+    if (!this.#hasChanged.content(state, text ?? source.data, message.update?.id, ...stub)) return;
     const hadFocus = this.#body.contains(document.activeElement);
     this.#content?.release();
     this.#content = new MessageContent(message, {
@@ -157,13 +157,14 @@ export class MessageView {
   }
 
   /** @param {MessageRow} row */
-  #drawFooter({ message: { entry, isOwn, isEdited, mentionsUser }, item, isDated }) {
+  #drawFooter({ message: { entry, isOwn, isEdited, isCleared, mentionsUser }, item, isDated }) {
     const hasArrived = entry.server !== '' || entry.outgoing?.accepted;
     const mark = !isOwn ? null : item ? 'waits' : hasArrived ? 'arrived' : '';
-    if (!this.#hasChanged.footer(entry.time, isDated, isEdited, mentionsUser, mark)) return;
+    const note = isEdited && t(isCleared ? 'cleared' : 'corrected');
+    if (!this.#hasChanged.footer(entry.time, isDated, note, mentionsUser, mark)) return;
     this.#footer.replaceChildren(
       ...(mentionsUser ? [icon('at', t('mentionsYou'))] : []),
-      ...(isEdited ? [element('span', 'corrected', t('corrected'))] : []),
+      ...(note ? [element('span', 'corrected', note)] : []),
     );
     if (entry.time !== null) {
       const date = new Date(entry.time);

@@ -42,6 +42,7 @@ black_box::suite! {
     names_that_imitate,
     notifications,
     alerts_and_mentions,
+    an_urgent_alert_sorts_first_until_it_is_resolved,
     reactions_between_two_pages,
     the_bell_for_mentions,
     an_urgent_notification_stays,

@@ -43,7 +43,7 @@ pub(super) fn alerts_and_mentions(binary: &Binary) {
              .map((it) => it.textContent).join('|')"
         )
     };
-    let expected = "Urgent|Smoke <b>alarm</b>|Sensor 3|example.org|fire|cellar";
+    let expected = "Urgent|Smoke <b>alarm</b>|Sensor 3|example.org|🔥|cellar";
     tab.wait_for(&format!("{} === '{expected}'", parts("urgent")));
     tab.wait_for("document.querySelector('.high img')?.naturalWidth === 2");
     tab.expect(&parts("high"), "High priority|Front door");
@@ -70,6 +70,34 @@ pub(super) fn alerts_and_mentions(binary: &Binary) {
         tab.click("#bell");
         shoot(&tab, "bell");
     }
+    assert_clean(&tab, &[]);
+}
+
+pub(super) fn an_urgent_alert_sorts_first_until_it_is_resolved(binary: &Binary) {
+    let (server, tab) = alice_alone(binary);
+    add(&tab, "cellar");
+    choose_bell(&tab, "quiet");
+    add(&tab, "shed");
+    let post = |target: &str, body: &str| {
+        let length = body.len();
+        server.request(&format!(
+            "POST /mles/{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
+             Content-Length: {length}\r\n\r\n{body}"
+        ));
+    };
+    let wait_for = |rows: &str| tab.wait_for(&format!("/^{rows}$/s.test({ROWS})"));
+    post("example/webhook?sequence-id=a&priority=5", "Leak");
+    post("example", "Later");
+    post("shed", "Hello");
+    post("cellar", "11.1");
+    wait_for("example.http: Leak.2.*shed.*Hello.*cellar.http: 11.1");
+    tab.expect("document.querySelectorAll('.row.alarming').length", 1);
+    tab.reload();
+    post("example/webhook?sequence-id=a", "Dry");
+    post("cellar", "11.2");
+    wait_for("shed.*example.http: Later.2.*cellar.http: 11.2");
+    pick(&tab, "example");
+    tab.wait_for("[...document.querySelectorAll('.message .text')].map((text) => text.textContent).join() === 'Dry,Later'");
     assert_clean(&tab, &[]);
 }
 
@@ -192,6 +220,16 @@ pub(super) fn an_urgent_notification_stays(binary: &Binary) {
     wait_for("example: Smoke|NAS: Pushed|true");
     deliver(&json!({ "channel": "example", "uid": "bob", "text": "bob: Lunch?", "count": 1 }));
     wait_for("example: Smoke|NAS: Pushed|true; example|bob: Lunch?|false");
+    let first = push["id"].as_str().unwrap();
+    phone.run("document.hasFocus = () => true");
+    sensor.send(format!(
+        "NAS: **Clear air** (tags sid~a,sid~:calmed) (corrects {first})"
+    ));
+    let update = service.accept("phone");
+    assert_eq!(update["replaces"], first);
+    phone.wait_for("document.querySelector('.alert-title').textContent === 'Clear air'");
+    deliver(&update);
+    phone.wait_for("/^example: Clear air.NAS.false(?!.*Smoke)/.test(document.body.dataset.worker)");
     assert_clean(&phone, &[]);
 }
 

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use super::repair::{Query, Reply};
 use super::{FeedBatch, FeedFetch, Loss};
@@ -64,6 +65,9 @@ pub struct Fetch {
     pub losses: Vec<Loss>,
     /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
     pub bytes: u64,
+    /// The time that the request has spent behind others. A runtime should deduct it from its wait
+    /// for unwritten messages, so that the waits of a queue do not add up.
+    pub waited: Duration,
     pub(crate) feed: Option<Box<FeedFetch>>,
     pub(crate) repair: Option<Box<Query>>,
     /// Those losses of which this server cannot have told the client.
@@ -90,6 +94,7 @@ impl Fetch {
             unknown_id: None,
             losses: Vec::new(),
             bytes: FETCH_BYTES,
+            waited: Duration::ZERO,
             untold: Vec::new(),
             feed: None,
             repair: None,
@@ -200,8 +205,8 @@ impl Fetched {
     }
 
     /// The answer of an archive that is expected back soon. The node repeats the request of a client
-    /// that would otherwise miss messages, until the runtime gives another answer. For all other
-    /// requests, this is the same as [`failed`](Self::failed).
+    /// that would otherwise miss messages, for up to 10 minutes. For all other requests,
+    /// this is the same as [`failed`](Self::failed).
     #[must_use]
     pub fn unreachable(id: FetchId) -> Self {
         Self {

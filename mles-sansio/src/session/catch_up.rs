@@ -58,6 +58,10 @@ pub(super) struct CatchUp {
     told_of: Option<u64>,
     /// When the archive last made progress.
     progress_at: Instant,
+    /// When the session began to wait for its next batch.
+    queued_at: Instant,
+    /// Present while its requests find the archive unreachable: when it stops repeating them.
+    retries_until: Option<Instant>,
     last_receipt: Option<EntryId>,
     turn: Option<Turn>,
     pub(super) stage: Stage,
@@ -109,6 +113,8 @@ impl Sessions {
             told_of: None,
             last_receipt: None,
             progress_at: cx.now.mono,
+            queued_at: cx.now.mono,
+            retries_until: None,
             stage: Stage::Queued,
             turn: None,
         });
@@ -127,7 +133,8 @@ impl Sessions {
         let Stage::Fetching { losses, .. } = &catch_up.stage else {
             return;
         };
-        if fetched.may_recover && !session.is_watcher && catch_up.would_skip_messages(losses) {
+        let may_retry = catch_up.retries_until.is_none_or(|end| cx.now.mono < end);
+        if fetched.may_recover && may_retry && catch_up.would_skip_messages(losses) {
             self.postpone(cx, conn); // V4.3
             return;
         }
@@ -170,6 +177,7 @@ impl Sessions {
         let super::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
             return None;
         };
+        catch_up.retries_until = None;
         let reserved = match catch_up.stage {
             Stage::Fetching { bytes, .. } => bytes,
             Stage::Queued | Stage::Postponed { .. } | Stage::Sending { .. } => SMALL_BATCH,
@@ -437,6 +445,7 @@ impl Session {
             feed: None,
             repair: None,
             bytes: history::FETCH_BYTES,
+            waited: cx.now.mono.since(catch_up.queued_at),
             untold: window
                 .untold(cx.config.peering.takes_peers())
                 .filter(|_| first.is_some())

@@ -283,18 +283,57 @@ fn only_a_client_that_resumes_waits_for_an_unreachable_archive() {
     server.hold_fetches();
     let resuming = [(); 3].map(|()| server.join(json!({"start": 1, "since": since})));
     let new = server.join(json!({"start": 1}));
-    for _ in 0..100 {
-        server.wait(SECOND);
-        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
-            server.deliver(Fetched::unreachable(fetch.id));
-        }
-    }
+    let watcher = server.join(json!({"start": 1, "since": since, "watch": 100, "sent": null}));
+    stay_unreachable(&mut server, 100);
     assert_eq!(server.take(new), "answer+gap m4 m5");
     server.held = None;
     server.wait(2 * SECOND);
     for conn in resuming {
         assert_eq!(server.take(conn), "answer m2 m3 m4 m5");
     }
+    assert_eq!(server.take(watcher), "m2 m3 m4 m5");
+}
+
+fn stay_unreachable(server: &mut Server, seconds: u32) {
+    for _ in 0..seconds {
+        server.wait(SECOND);
+        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+            server.deliver(Fetched::unreachable(fetch.id));
+        }
+    }
+}
+
+/// V4.3
+#[test]
+fn a_client_waits_at_most_ten_minutes_for_an_unreachable_archive() {
+    let mut server = Server::kept(2);
+    let since = server.post("m1 m2 m3 m4 m5")[0].id().to_string();
+    server.hold_fetches();
+    let conn = server.join(json!({"start": 1, "since": since}));
+    stay_unreachable(&mut server, 595);
+    assert_eq!(server.take(conn), "");
+    stay_unreachable(&mut server, 10);
+    assert_eq!(server.take(conn), "answer+gap m4 m5");
+}
+
+#[test]
+fn a_request_says_how_long_it_has_waited_behind_others() {
+    let mut server = Server::kept(2);
+    server.post("m1 m2 m3 m4 m5");
+    server.hold_fetches();
+    for _ in 0..3 {
+        server.join(json!({"start": 1}));
+    }
+    server.wait(2 * SECOND);
+    answer(&mut server, 1, Progress::More);
+    answer(&mut server, 1, Progress::More);
+    // The third client's first request, and the first client's second one.
+    let waits = server
+        .held
+        .iter()
+        .flatten()
+        .map(|fetch| fetch.waited.as_secs());
+    assert_eq!(Vec::from_iter(waits), [2, 0]);
 }
 
 #[test]

@@ -42,6 +42,8 @@ pub(crate) struct Backlog {
     lines: BTreeMap<Name, Line>,
     /// The channel that had the last turn.
     served: Option<Name>,
+    /// The channels of the turn that the writer has not committed yet.
+    writing: Vec<Name>,
     /// Includes the turn that the writer has not committed yet.
     cost: u64,
     /// The number of urgent waiters.
@@ -227,7 +229,11 @@ impl Backlog {
                 break;
             };
             let known = waiters.len();
-            turn.cost += line.take(share, &mut turn.messages, waiters);
+            let cost = line.take(share, &mut turn.messages, waiters);
+            if cost > 0 {
+                turn.cost += cost;
+                self.writing.push(name.clone());
+            }
             self.waiters -= waiters[known..]
                 .iter()
                 .filter(|waiter| waiter.is_urgent())
@@ -244,7 +250,10 @@ impl Backlog {
 
     /// The writer has committed a turn of this cost.
     pub(crate) fn finish_turn(&mut self, now: Instant, cost: u64) {
-        self.cost -= cost;
+        if cost > 0 {
+            self.cost -= cost;
+            self.writing.clear();
+        }
         self.progress_at = (self.cost > 0).then_some(now);
     }
 
@@ -302,6 +311,17 @@ impl Backlog {
     /// Whether the archive has all messages so far.
     pub(crate) fn is_saved(&self) -> bool {
         self.cost == 0 && self.is_empty()
+    }
+
+    /// The same for the channels that match. After a failure or an overflow, all channels count.
+    pub(crate) fn has_saved(&self, now: Instant, matches: impl Fn(&str) -> bool) -> bool {
+        if self.has_failed(now) || self.is_overflowing() {
+            return self.is_saved();
+        }
+        !self
+            .channels()
+            .chain(&self.writing)
+            .any(|name| matches(name))
     }
 
     pub(crate) fn has_failed(&self, now: Instant) -> bool {

@@ -346,6 +346,14 @@ impl Queue {
         self.is_stored() && !self.has_deferred()
     }
 
+    /// The same for the channels that match.
+    pub(crate) fn has_saved(&self, matches: impl Fn(&str) -> bool) -> bool {
+        let state = lock(&self.state);
+        state.backlog.has_saved(self.machine.now(), matches)
+            && !state.has_archive_changes
+            && !self.has_deferred()
+    }
+
     pub(crate) fn has_deferred(&self) -> bool {
         self.has_deferred.load(Ordering::Acquire)
     }

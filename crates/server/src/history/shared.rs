@@ -179,7 +179,7 @@ impl History {
     pub(crate) fn flush(&self, channel: &str) -> bool {
         self.file
             .as_ref()
-            .is_some_and(|(queue, _)| flush(queue, channel) == Progress::End)
+            .is_some_and(|(queue, _)| flush(queue, channel, Duration::ZERO) == Progress::End)
     }
 
     /// Waits until the file is so far that the rest would be written within a second.
@@ -224,18 +224,20 @@ impl History {
     }
 }
 
-/// Makes the archive store a channel's messages, and says how far it got in a short time.
-pub(crate) fn flush(queue: &Queue, channel: &str) -> Progress {
-    if queue.is_saved() {
+/// Makes the archive store a channel's messages, and says how far it got in a short time, of which `waited` has
+/// passed already. An empty name waits for the next commit of any channel.
+pub(crate) fn flush(queue: &Queue, channel: &str, waited: Duration) -> Progress {
+    if queue.has_saved(|name| channel.is_empty() || name == channel) {
         return Progress::End;
     }
-    await_commit(queue, &queue.commit(Some(channel)), FLUSH_TIMEOUT)
+    let timeout = FLUSH_TIMEOUT.saturating_sub(waited);
+    await_commit(queue, &queue.commit(Some(channel)), timeout)
 }
 
-/// The same for all channels of a feed.
+/// The same for all channels of a feed. A feed gets the full time, because it cannot advance while the archive is behind.
 #[cfg(feature = "history")]
 pub(crate) fn flush_feed(queue: &Queue, fetch: &Fetch) -> Progress {
-    if queue.is_saved() {
+    if queue.has_saved(|channel| fetch.reads(channel)) {
         return Progress::End;
     }
     let (commits, deadline) = (

@@ -20,6 +20,9 @@ const TURN_TIME: Duration = Duration::from_secs(10);
 /// Time between two requests to an archive that is unreachable.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Time for which a session repeats such a request (V4.3).
+const RETRY_TIME: Duration = Duration::from_secs(600);
+
 /// Room that a session has waited for.
 #[derive(Clone, Copy, Debug, Hash)]
 pub(super) struct Turn {
@@ -73,8 +76,9 @@ impl Sessions {
         &mut self,
         cx: &Context,
         conn: ConnId,
-        catch_up: Box<CatchUp>,
+        mut catch_up: Box<CatchUp>,
     ) -> Option<()> {
+        catch_up.queued_at = cx.now.mono;
         let turn = catch_up.turn.filter(|turn| cx.now.mono < turn.until);
         let account = self.set_stage(conn, catch_up, Stage::Queued)?;
         match turn.filter(|turn| self.catch_ups.budget.admits(account, turn.bytes)) {
@@ -103,7 +107,10 @@ impl Sessions {
 
     /// Repeats a request later. Meanwhile, the session takes nothing from the others.
     pub(super) fn postpone(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
-        let catch_up = self.end_catch_up(cx, conn)?;
+        let mut catch_up = self.end_catch_up(cx, conn)?;
+        catch_up
+            .retries_until
+            .get_or_insert(cx.now.mono + RETRY_TIME);
         let until = cx.now.mono + RETRY_INTERVAL;
         self.set_stage(conn, catch_up, Stage::Postponed { until })?;
         cx.out.timers.arm(until, Timer::History(conn));

@@ -173,12 +173,12 @@ impl Readers {
         let end = match fetch.is_refill() || fetch.is_survey() {
             true => {
                 if queue.has_deferred() {
-                    flush(queue, &fetch.channel);
+                    flush(queue, &fetch.channel, fetch.waited);
                 }
                 Progress::End
             }
             false if fetch.is_for_feed() || fetch.is_for_names() => flush_feed(queue, &fetch),
-            false => flush(queue, &fetch.channel),
+            false => flush(queue, &fetch.channel, fetch.waited),
         };
         if fetch.precedes_copies()
             && queue

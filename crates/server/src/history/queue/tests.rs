@@ -1,12 +1,17 @@
-use std::time::Instant;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use crate::Node;
+use mles_sansio::history::Progress;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
 
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::internal::Arrival;
 
 use super::{Batch, Queue, Stored};
+use crate::history::platform::{Machine, Platform};
+use crate::history::shared::flush;
+use crate::inbox::Inbox;
 use crate::memory::Budgets;
 
 fn stored(number: u64, bytes: usize) -> Stored {
@@ -155,4 +160,49 @@ fn overfill_backlog(budgets: Option<Budgets>, incoming: &IncomingBudget, message
     assert!(!queue.is_overflowing() && !admits(MESSAGE) && admits(100_000));
     queue.set_writer(super::WriterState::Failed);
     assert!(admits(MESSAGE), "a failed disk must not stop the delivery");
+}
+
+/// Adds up the waits instead of blocking.
+#[derive(Debug, Default)]
+struct Stopwatch(Mutex<Duration>);
+
+impl Platform for Stopwatch {
+    fn before_wait(&self, timeout: Duration) -> Duration {
+        *self.0.lock().unwrap() += timeout;
+        Duration::ZERO
+    }
+}
+
+/// A queue with an unwritten message of the channel `room`.
+fn behind_a_slow_disk() -> (Queue, Arc<Stopwatch>) {
+    let stopwatch = Arc::new(Stopwatch::default());
+    let queue = Queue::new(Inbox::default(), Machine(stopwatch.clone()));
+    let mut batch = Batch::default();
+    batch.kept.push(stored(1, 10));
+    queue.put(&mut batch, mles_sansio::NodeId(1));
+    (queue, stopwatch)
+}
+
+#[test]
+fn a_read_waits_only_for_the_messages_of_its_channel() {
+    let (queue, _) = behind_a_slow_disk();
+    let read = || ["quiet", "room"].map(|channel| flush(&queue, channel, Duration::ZERO));
+    assert_eq!(read(), [Progress::End, Progress::Behind]);
+    let now = Instant::now();
+    let turn = queue.take(now, now, None, true).unwrap().turn;
+    assert_eq!(read(), [Progress::End, Progress::Behind]);
+    queue.finish_turn(turn.cost);
+    assert_eq!(read(), [Progress::End; 2]);
+    queue.expect_hole();
+    assert_eq!(read(), [Progress::Behind; 2]);
+}
+
+#[test]
+fn reads_that_have_queued_together_wait_for_the_disk_only_once() {
+    let (queue, stopwatch) = behind_a_slow_disk();
+    let elapsed = || *stopwatch.0.lock().unwrap();
+    for _ in 0..100 {
+        assert_eq!(flush(&queue, "room", elapsed()), Progress::Behind);
+    }
+    assert_eq!(elapsed(), Duration::from_secs(2));
 }

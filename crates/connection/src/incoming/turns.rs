@@ -3,6 +3,9 @@
 //! A message gets its room in steps, and only while its whole rest fits into the free memory. The message that got the
 //! latest step can therefore always end, so messages never wait for each other in a circle. An announced length takes
 //! no memory (M4.3).
+//!
+//! A message of unknown length counts as one of the largest size, but is usually far shorter. It may therefore also
+//! borrow memory without which all messages can still end, one after the other.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -107,6 +110,22 @@ impl Message {
         matches!(self.state, State::Waiting { .. })
     }
 
+    /// The room that it waits for, beyond the room that it has.
+    fn step(&self) -> Option<usize> {
+        let State::Waiting { received, .. } = self.state else {
+            return None;
+        };
+        let room = received + received.clamp(SMALL_MESSAGE, STEP_MAX);
+        Some(room.min(self.size) - self.room)
+    }
+
+    fn grow(&mut self, step: usize, now: Instant) {
+        if let State::Waiting { received, .. } = self.state {
+            self.room += step;
+            self.state = State::reading(now, received, now);
+        }
+    }
+
     fn has_stalled(&self, now: Instant) -> bool {
         matches!(self.state, State::Reading { deadline, .. } if deadline <= now)
     }
@@ -171,6 +190,7 @@ impl Turns {
         self.reviewed_at = Some(now);
         let evicted = self.evict_stalled(now);
         self.grant(now);
+        self.lend(now);
         evicted
     }
 
@@ -213,7 +233,7 @@ impl Turns {
                 .filter_map(|message| message.claim(now)),
         );
         for message in self.messages.values_mut() {
-            if let State::Waiting { received, .. } = message.state
+            if let Some(step) = message.step()
                 && match message.overdraft {
                     Some(extra) => message.fits(
                         self.capacity
@@ -224,15 +244,48 @@ impl Turns {
                     None => message.fits(self.limit.saturating_sub(self.used), &claims),
                 }
             {
-                let room = message
-                    .size
-                    .min(received + STEP_MAX.min(received.max(SMALL_MESSAGE)));
-                self.used += room - message.room;
-                message.room = room;
-                message.state = State::reading(now, received, now);
+                message.grow(step, now);
+                self.used += step;
                 claims.extend(message.claim(now));
             }
         }
+    }
+
+    /// Gives a step to each waiting message of unknown length that leaves as much slack as it has room. A long one thus
+    /// leaves memory for shorter ones.
+    fn lend(&mut self, now: Instant) {
+        let loan = |message: &Message| message.step().filter(|_| !message.is_announced);
+        if self
+            .messages
+            .values()
+            .all(|message| loan(message).is_none())
+        {
+            return;
+        }
+        let mut slack = self.slack();
+        for message in self.messages.values_mut() {
+            if let Some(step) = loan(message).filter(|step| message.room + step <= slack) {
+                message.grow(step, now);
+                self.used += step;
+                slack -= step;
+            }
+        }
+    }
+
+    /// The memory that stays free if the messages end one after the other, the shortest rest first.
+    fn slack(&self) -> usize {
+        let mut messages = Vec::from_iter(self.messages.values());
+        messages.sort_unstable_by_key(|message| message.rest());
+        let mut slack = self.limit.saturating_sub(self.used);
+        let mut used = self.used;
+        for message in messages {
+            slack = slack.min(
+                self.capacity
+                    .saturating_sub(used.saturating_add(message.rest())),
+            );
+            used -= message.room;
+        }
+        slack
     }
 
     /// Removes as few stalled messages as let one more waiting message fit, or none if that would not help.

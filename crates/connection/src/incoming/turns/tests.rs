@@ -173,3 +173,30 @@ fn a_relayed_message_does_not_wait_for_slow_clients() {
     assert_eq!((server.arrived, server.evicted), (vec![4], vec![]));
     assert!(server.turns.longest_wait(server.now) > 4 * SECOND);
 }
+
+#[test]
+fn a_short_message_of_unknown_length_passes_slow_senders_and_a_long_one() {
+    let mut server = Server::new();
+    for ticket in [1, 2] {
+        server.start(ticket, MOST, 50_000).arrival.received = 12 * MIB;
+        server.run(2);
+    }
+    for (ticket, length) in [(3, MOST), (4, MIB / 2)] {
+        server.start(ticket, length, 10 * MIB).arrival.length = None;
+        server.run(1);
+    }
+    assert_eq!(server.arrived, [4]);
+    server.run(200);
+    assert_eq!(server.arrived.len(), 4);
+}
+
+#[test]
+fn messages_of_unknown_length_never_block_each_other() {
+    let mut server = Server::new();
+    for ticket in 0..100 {
+        server.start(ticket, MOST, 8 * MIB).arrival.length = None;
+    }
+    // Each needs 2 s, and a little more for its steps.
+    server.run(100 * 3);
+    assert_eq!(server.arrived.len(), 100);
+}

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { finish, lose, settled, world } from './testing.js';
+import { finish, lose, settled, withEntries, world } from './testing.js';
 
 test('X1.4: finish() sends everything, and waits for the answer to the close frame', async () => {
   const w = world();
@@ -127,4 +127,23 @@ test('only a message that waits can be cancelled, and finish() does not wait for
   offline.client.cancel(message);
   await settled();
   assert.equal(offline.end, 'done');
+});
+
+test('M4.6: finish() keeps a connection that is alive until the server has read a large message', () => {
+  const w = withEntries();
+  const refuseProbeAfter = (ms) => {
+    if (w.sockets.length === 1 || w.sockets.at(-1).sent.length > 0) w.redial();
+    else w.open();
+    w.pass(ms);
+    w.close(4002);
+  };
+  w.client.send(new Uint8Array(100_000));
+  finish(w);
+  for (let count = 0; count < 10; count += 1) {
+    refuseProbeAfter(5_000); // J1.4: alive, but without a pong
+    assert.equal(w.sockets[0].closed, undefined);
+  }
+  refuseProbeAfter(10);
+  w.pass(15_000);
+  assert.equal(w.sockets[0].closed, true);
 });

@@ -66,7 +66,9 @@ test('a message that is leaving is neither probed nor given up, until it stalls'
     w.pass(5000);
   }
   assert.deepEqual([w.sockets.length, socket.closed], [1, undefined]);
-  w.pass(30_000);
+  w.pass(20_000);
+  w.open(); // the server accepts the probe, so the connection is dead
+  answer(w, 0);
   assert.equal(socket.closed, true);
 });
 

@@ -25,6 +25,7 @@ const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer 
 const REPORT_MS = 5_000; // that finish() waits for the next storage report
 const REPORT_RETRY_MS = 800; // the longest backoff during that wait
 const CLOSES_MAX = 3; // close frames without an answer
+const SMALL_MAX = 16 * 1024; // bytes of a message that never waits for the server's memory
 const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
 const [PING_MS, PING_JITTER_MS] = [50_000, 30_000]; // between pings while one message arrives
 const HEADER_MAX = 4096; // bytes (H2.1)
@@ -1002,10 +1003,7 @@ export class Client extends EventTarget {
     if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
       if (link === null && this.status !== 'waiting') this.connect();
     } else if (hasUnconfirmed && link.mode === 'entries' && awaitsReceipts) { // a close frame would drop them (X1.5)
-      if (link.timers.receipts === undefined) this.#afterStall(link, 'receipts', () => {
-        this.#confirm(link, this.#outgoing.accepted); // K is proof, and the receipts may be at the end of a long replay
-        this.#leave(false);
-      });
+      if (link.timers.receipts === undefined) this.#awaitReceipts(link);
     } else if (link?.joined) {
       this.#endTest(link);
       link.closing = true;
@@ -1014,6 +1012,18 @@ export class Client extends EventTarget {
     } else {
       this.#succeed();
     }
+  }
+
+  /** @type {(link: object) => void} A large message may be waiting for the server's memory (M4.6), until a test shows that it was read. */
+  #awaitReceipts(link) {
+    this.#afterStall(link, 'receipts', () => {
+      if (link.sent.some(({ message, at }) => message.size > SMALL_MAX && at >= link.proven) && this.live) {
+        this.#awaitReceipts(link);
+        return this.check();
+      }
+      this.#confirm(link, this.#outgoing.accepted); // K is proof, and the receipts may be at the end of a long replay
+      this.#leave(false);
+    });
   }
 
   /** @type {(link: object, timer: string, run: () => void) => void} Sets a timer that starts again while messages are leaving. */

@@ -12,6 +12,7 @@ use mles_common::client::chat::Names;
 use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::client::link::Link;
 use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Output, Progress};
+use mles_common::internal::WAIT_PING;
 use mles_common::io::address::Address;
 use mles_common::io::thread::{self, SERVICE, lock};
 use mles_common::tls::client_trust::client_config;
@@ -314,6 +315,9 @@ impl Driver {
                     self.handle(ClientEvent::Frame { conn, frame });
                 }
                 Ok(Some(Incoming::Ping(payload))) => {
+                    if *payload == *WAIT_PING {
+                        socket.keep_waiting();
+                    }
                     socket.pong(payload);
                     self.machine.pinged();
                 }

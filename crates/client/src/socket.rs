@@ -2,12 +2,14 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
+use std::ops::Range;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use mles_common::client::LINGER;
 use mles_common::client::dial::{DialError, DialFailure, wait};
 use mles_common::http::{UpgradeRequest, UpgradeResponse};
+use mles_common::internal::limit_unacknowledged;
 use mles_common::io::address::Address;
 use mles_common::io::socket::interest;
 use mles_common::tls::client_trust::TrustHints;
@@ -65,6 +67,8 @@ pub(crate) struct Socket {
     is_closing: bool,
     /// Writing has failed.
     is_broken: bool,
+    /// From the first to the latest time that the server has asked the client to wait.
+    wait: Option<Range<Instant>>,
 }
 
 impl Socket {
@@ -96,6 +100,7 @@ impl Socket {
             pong: None,
             is_closing: false,
             is_broken: false,
+            wait: None,
         })
     }
 
@@ -146,6 +151,13 @@ impl Socket {
 
     /// Reads and decrypts what has arrived, up to a limit.
     pub(crate) fn read(&mut self) {
+        if self
+            .wait
+            .take_if(|wait| wait.end.elapsed() > WAIT_OVER)
+            .is_some()
+        {
+            limit_unacknowledged(&self.stream, Some(Duration::ZERO));
+        }
         let count = match self.stream.read(&mut self.buffer) {
             Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
@@ -225,6 +237,15 @@ impl Socket {
     /// Queues the answer to a ping.
     pub(crate) fn pong(&mut self, payload: ControlPayload) {
         self.pong = Some(payload);
+    }
+
+    /// The server is alive, but reads nothing for now (M4.6). TCP's timeout counts from the start of such a wait, so it
+    /// has to grow with the wait.
+    pub(crate) fn keep_waiting(&mut self) {
+        let now = Instant::now();
+        let start = self.wait.as_ref().map_or(now, |wait| wait.start);
+        self.wait = Some(start..now);
+        limit_unacknowledged(&self.stream, Some(now - start));
     }
 
     /// Queues a close frame.
@@ -307,3 +328,6 @@ impl Socket {
 
 /// Two TLS records.
 const READ_BUFFER: usize = 32 << 10;
+
+/// A wait is over if the server has not asked for this long. Otherwise TCP's timeout would have ended the connection.
+const WAIT_OVER: Duration = Duration::from_secs(20);

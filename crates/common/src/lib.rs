@@ -10,6 +10,8 @@
 
 pub mod client;
 pub mod http;
+#[doc(hidden)]
+pub mod internal;
 pub mod io;
 pub mod tls;
 pub mod websocket;

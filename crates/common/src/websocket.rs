@@ -19,7 +19,7 @@ mod fuzz;
 mod header;
 mod mask;
 mod read;
-mod write;
+pub(crate) mod write;
 
 #[doc(hidden)]
 pub use fuzz::fuzz;

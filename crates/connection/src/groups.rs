@@ -24,7 +24,7 @@ pub use self::members::BroadcastOutcome;
 use mles_common::websocket::{self, ControlPayload};
 
 use self::members::{Group, Membership};
-use self::outbox::{Control, DirectQueue};
+use self::outbox::{Control, DirectQueue, Ping};
 use crate::frame_log::{BufferPool, FrameLog};
 
 mod budget;
@@ -166,13 +166,20 @@ impl Groups {
     /// `Action::Ping`.
     pub fn ping(&mut self, conn: ConnId) {
         if let Some(outbox) = self.unclosed_outbox(conn) {
-            outbox.control.ping = true;
+            outbox.control.ping.get_or_insert(Ping::Empty);
+        }
+    }
+
+    pub(crate) fn ask_to_wait(&mut self, conn: ConnId) {
+        if let Some(outbox) = self.unclosed_outbox(conn) {
+            outbox.control.ping = Some(Ping::Wait);
         }
     }
 
     /// Whether a ping waits behind the frame in progress.
     pub(crate) fn is_ping_waiting(&mut self, conn: ConnId) -> bool {
-        self.outbox(conn).is_some_and(|outbox| outbox.control.ping)
+        self.outbox(conn)
+            .is_some_and(|outbox| outbox.control.ping.is_some())
     }
 
     /// Queues a pong. Only the latest ping is answered (RFC 6455 section 5.5.3).
@@ -204,7 +211,7 @@ impl Groups {
         websocket::put_close(&mut bytes, code, reason);
         outbox.direct.push([bytes.into()]);
         outbox.state = State::Closing;
-        outbox.control.ping = false;
+        outbox.control.ping = None;
         outbox.control.pong = None;
     }
 

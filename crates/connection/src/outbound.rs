@@ -134,6 +134,12 @@ impl Outbound {
         self.pending_sessions.push(conn);
     }
 
+    /// Queues a ping that says that the client's message waits for memory (M4.6).
+    pub(crate) fn ask_to_wait(&mut self, conn: ConnId) {
+        self.groups.ask_to_wait(conn);
+        self.pending_sessions.push(conn);
+    }
+
     /// Whether a ping waits behind the frame in progress.
     pub(crate) fn is_ping_waiting(&mut self, conn: ConnId) -> bool {
         self.groups.is_ping_waiting(conn)

@@ -7,10 +7,12 @@ use std::os::fd::{AsFd, AsRawFd};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
+use mles_common::internal::limit_unacknowledged;
 use mles_common::io::socket::retry;
 use socket2::SockRef;
 
@@ -143,6 +145,10 @@ impl<G> Socket for TcpSocket<G> {
 
     fn acknowledge(&self) {
         accept::acknowledge(SockRef::from(&*self.stream));
+    }
+
+    fn expect_acknowledgements(&self, is_on: bool) {
+        limit_unacknowledged(&self.stream, is_on.then_some(Duration::ZERO));
     }
 
     fn has_failed(&self) -> bool {

@@ -27,6 +27,10 @@ pub trait Socket: Read + Write {
     fn has_failed(&self) -> bool {
         false
     }
+
+    /// While this is on, the socket fails if the other end stops acknowledging what is written.
+    #[doc(hidden)]
+    fn expect_acknowledgements(&self, _is_on: bool) {}
 }
 
 /// A connection to the other end.

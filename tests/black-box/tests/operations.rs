@@ -13,6 +13,7 @@ mod moderation;
 mod rates;
 mod restart;
 mod status;
+mod waiting;
 
 const ANNA: &str = "key-of-anna-0123456789";
 const GUEST: &str = "key-of-guest-9876543210";

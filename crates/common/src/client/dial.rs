@@ -194,7 +194,7 @@ pub fn prepare_for_server(socket: SockRef<'_>) -> io::Result<()> {
     not(target_os = "linux"),
     expect(unused_variables, reason = "only Linux has it")
 )]
-fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Result<()> {
+pub(crate) fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     socket.set_tcp_user_timeout(Some(time))?;
     Ok(())
@@ -205,7 +205,7 @@ fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Result<()> {
 const UNSENT_MAX: u32 = 256 << 10;
 
 /// Well below [`ClientConfig::settle`](mles_sansio::client::ClientConfig::settle).
-const USER_TIMEOUT: Duration = Duration::from_secs(20);
+pub(crate) const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The user timeout between servers.
 const SERVER_USER_TIMEOUT: Duration = Duration::from_secs(8);

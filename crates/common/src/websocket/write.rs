@@ -8,6 +8,14 @@ pub fn put_ping(out: &mut Vec<u8>) {
     put_control(out, OP_PING, &[]);
 }
 
+/// The payload of the pings that a client gets while its message waits for the server's memory (M4.6).
+pub const WAIT_PING: &[u8] = b"wait";
+
+/// Appends a ping with [`WAIT_PING`].
+pub fn put_wait_ping(out: &mut Vec<u8>) {
+    put_control(out, OP_PING, WAIT_PING);
+}
+
 /// Appends a pong with the payload of the ping (section 5.5.3; M2.2).
 pub fn put_pong(out: &mut Vec<u8>, payload: &ControlPayload) {
     put_control(out, OP_PONG, payload);

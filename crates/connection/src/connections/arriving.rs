@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use mles_sansio::{Action, ConnId, Event};
+use mles_sansio::{ConnId, Event};
 
 use super::{Connections, find};
 use crate::inbound::Phase;
@@ -71,11 +71,19 @@ impl<S: Socket> Connections<S> {
             Some(arrival) => reservation.ask(arrival),
             None => reservation.resize(inbound.buffered(), false),
         };
-        inbound.lacks_room = reservation.spare().is_none();
+        let lacks_room = reservation.spare().is_none();
+        let has_changed = std::mem::replace(&mut inbound.lacks_room, lacks_room) != lacks_room;
+        // The pongs of a waiting client are behind its message, so only TCP can tell that it is gone.
+        if has_changed && session.client.is_some() {
+            session
+                .transport
+                .socket()
+                .expect_acknowledgements(lacks_room);
+        }
         if reservation.check().is_err() {
             inbound.drop_incomplete_message();
             self.arriving.forget(conn);
-        } else if inbound.lacks_room {
+        } else if lacks_room {
             self.keep_waiting(conn);
         } else if waiting.remove(&conn).is_some() {
             self.enqueue(conn);
@@ -99,7 +107,7 @@ impl<S: Socket> Connections<S> {
         };
         // A bridge would take the pong for the confirmation of its messages.
         if due.is_some() && !session.is_bridge {
-            self.execute(Action::Ping { conn });
+            self.outbound.ask_to_wait(conn);
         }
         self.report(Event::Heard { conn });
     }

@@ -244,7 +244,7 @@ fn a_large_message_waits_for_room_with_signs_of_life() {
         std::thread::sleep(thread.connections.end_lingering(now).unwrap() - now);
     }
     thread.connections.deliver();
-    assert_eq!(client.receive(), [0x89, 0], "a ping");
+    assert_eq!(client.receive(), b"\x89\x04wait", "a ping");
     drop(other_message);
     assert!(thread.events().iter().any(is_frame));
     assert_eq!(thread.connections.end_lingering(Instant::now()), None);

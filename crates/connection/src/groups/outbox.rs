@@ -7,15 +7,23 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use mles_common::internal::put_wait_ping;
 use mles_common::websocket::{self, ControlPayload};
 use mles_sansio::Frame;
 
 use crate::byte_queue::ByteQueue;
 
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Ping {
+    Empty,
+    /// The client's message waits for memory (M4.6).
+    Wait,
+}
+
 /// At most one ping and one pong are due, and one of each is being sent.
 #[derive(Debug, Default)]
 pub(super) struct Control {
-    pub(super) ping: bool,
+    pub(super) ping: Option<Ping>,
     /// Boxed, because an idle connection has none.
     pub(super) pong: Option<Box<ControlPayload>>,
     /// Encoded frames that are being sent.
@@ -54,7 +62,7 @@ struct Replay {
 
 impl Control {
     pub(super) fn is_due(&self) -> bool {
-        self.ping || self.pong.is_some()
+        self.ping.is_some() || self.pong.is_some()
     }
 
     /// Encodes the frames that are due, unless others are being sent.
@@ -65,8 +73,10 @@ impl Control {
         if let Some(payload) = self.pong.take() {
             websocket::put_pong(&mut self.leaving.bytes, &payload);
         }
-        if std::mem::take(&mut self.ping) {
-            websocket::put_ping(&mut self.leaving.bytes);
+        match self.ping.take() {
+            Some(Ping::Empty) => websocket::put_ping(&mut self.leaving.bytes),
+            Some(Ping::Wait) => put_wait_ping(&mut self.leaving.bytes),
+            None => {}
         }
     }
 }

@@ -348,9 +348,7 @@ impl Queue {
 
     /// The same for the channels that match.
     pub(crate) fn has_saved(&self, matches: impl Fn(&str) -> bool) -> bool {
-        let state = lock(&self.state);
-        state.backlog.has_saved(self.machine.now(), matches)
-            && !state.has_archive_changes
+        self.is_stored_if(|backlog| backlog.has_saved(self.machine.now(), matches))
             && !self.has_deferred()
     }
 
@@ -365,8 +363,12 @@ impl Queue {
 
     /// Whether the archive would have all messages and holes after a restart.
     pub(crate) fn is_stored(&self) -> bool {
+        self.is_stored_if(Backlog::is_saved)
+    }
+
+    fn is_stored_if(&self, has_messages: impl FnOnce(&Backlog) -> bool) -> bool {
         let state = lock(&self.state);
-        state.backlog.is_saved() && !state.has_archive_changes
+        has_messages(&state.backlog) && !state.has_archive_changes
     }
 
     /// Whether the end of the process would lose messages.

@@ -45,6 +45,16 @@ impl Launch {
         Self::of(binary, shell)
     }
 
+    /// The same for a process that reads this memory limit from imitated control groups. Needs user namespaces.
+    pub fn with_group_limit(binary: &Binary, bytes: u64) -> Self {
+        let script = "groups=/sys/fs/cgroup && mount -t tmpfs none $groups && mkdir $groups/memory \
+            && echo $0 > $groups/memory.max && echo $0 > $groups/memory/memory.limit_in_bytes && exec \"$@\"";
+        let mut shell = Command::new("unshare");
+        shell.args(["--map-root-user", "--mount", "sh", "-c", script]);
+        shell.arg(bytes.to_string()).arg(binary.path());
+        Self::of(binary, shell)
+    }
+
     fn of(binary: &Binary, mut command: Command) -> Self {
         let home = Arc::new(TempDir::new());
         let threads = std::env::var_os("BLACK_BOX_THREADS").filter(|_| binary.has_io_threads());

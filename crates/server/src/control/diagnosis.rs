@@ -229,6 +229,12 @@ impl Operator {
         if let Some(warning) = crate::cli::setup::former_address_warning(&self.settings) {
             status.warn("address_changed", format!("Invitation {warning}"));
         }
+        for error in self.meter.certificate_errors() {
+            status.warn(
+                "certificate_file_failed",
+                format!("A certificate file is unusable: {error}."),
+            );
+        }
         let now = SystemTime::now();
         for (name, end, warning) in self.meter.certificate_expiries(now) {
             let text = warning.map(|it| format!("The certificate for {name} {it}."));

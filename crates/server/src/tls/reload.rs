@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use mles_common::io::thread::lock;
 use mles_common::tls::fingerprint;
 use rustls::pki_types::ServerName;
 
@@ -96,11 +97,13 @@ impl Certificates {
             others,
             identity: identity.clone(),
             tried: None,
+            origin: origin.clone(),
         };
         let certificates = Certificates {
             shown: Arc::new(CertificateResolver::new(vec![identity])),
             source: Source::Local(local),
         };
+        certificates.report_errors();
         let exposure = exposure_warning(&origin).map(LogLine::Warning);
         Ok((
             certificates,
@@ -161,7 +164,22 @@ impl Certificates {
                 }
             }
         }
+        self.report_errors();
         lines
+    }
+
+    fn report_errors(&self) {
+        *lock(&self.shown.file_errors) = match &self.source {
+            Source::Files(pairs) => pairs.iter().filter_map(|pair| pair.error.clone()).collect(),
+            Source::Local(Local {
+                directory: Some(_),
+                origin: Origin::InMemory(why),
+                ..
+            }) => {
+                vec![format!("{why}; a temporary certificate is in use")]
+            }
+            Source::Local(_) => Vec::new(),
+        };
     }
 }
 
@@ -173,6 +191,7 @@ struct Local {
     /// Additional names.
     others: Vec<ServerName<'static>>,
     identity: Identity,
+    origin: Origin,
     /// Time of the last failed renewal.
     tried: Option<SystemTime>,
 }
@@ -210,6 +229,7 @@ impl Local {
             lines.extend(requested.then(|| log_line(origin)));
             return false;
         }
+        self.origin = origin.clone();
         lines.push(log_line(origin));
         let shown = fingerprint(identity.certificate());
         lines.push(LogLine::Info(format!(

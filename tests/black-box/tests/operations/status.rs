@@ -1,13 +1,24 @@
 //! `mles status`
 
 use std::fs;
+use std::sync::Arc;
 
-use black_box::{Binary, Signal, unused_port, wait_until};
+use black_box::{Binary, Certificate, Launch, Signal, TempDir, unused_port, wait_until};
 use serde_json::{Value, json};
 
-use super::Operated;
+use super::{ANNA, Operated};
 
-black_box::shared!(reports_figures_and_problems, needs_a_server_that_answers,);
+black_box::shared!(
+    reports_figures_and_problems,
+    needs_a_server_that_answers,
+    reports_an_unreadable_certificate_until_it_is_back,
+    reports_a_temporary_certificate,
+    names_too_many_feeds_as_the_cause,
+);
+black_box::once!(
+    #[ignore = "needs user namespaces"]
+    reports_memory_above_the_limit_of_the_group,
+);
 
 impl Operated {
     fn status(&self) -> Value {
@@ -81,5 +92,73 @@ fn needs_a_server_that_answers(binary: &Binary) {
     it.server.wait();
     for command in ["status", "restart"] {
         it.run(command).assert_code(2);
+    }
+}
+
+fn reports_an_unreadable_certificate_until_it_is_back(binary: &Binary) {
+    let folder = TempDir::new();
+    let options = Certificate::new(&["localhost"]).put(&folder, "own");
+    let (file, away) = (&options[1], folder.path().join("away"));
+    let it = Operated::launch(binary, folder, Launch::new(binary).args(&options), ("", ""));
+    let is_reported = || {
+        it.problems()
+            .contains(&"certificate_file_failed".to_owned())
+    };
+    fs::rename(file, &away).unwrap();
+    wait_until("the error", is_reported, |is_reported| *is_reported);
+    assert!(it.status()["problems"].to_string().contains(file));
+    fs::rename(&away, file).unwrap();
+    wait_until("the fix", is_reported, |is_reported| !is_reported);
+}
+
+fn reports_a_temporary_certificate(binary: &Binary) {
+    let home = Arc::new(TempDir::new());
+    let file = home.path().join("mles/local.pem");
+    fs::create_dir(file.parent().unwrap()).unwrap();
+    // Not even root can read a link to itself.
+    std::os::unix::fs::symlink(&file, &file).unwrap();
+    let launch = Launch::new(binary).home(&home);
+    let it = Operated::launch(binary, TempDir::new(), launch, ("", ""));
+    assert_eq!(it.problems(), ["certificate_file_failed"]);
+}
+
+/// Z1.5
+fn names_too_many_feeds_as_the_cause(binary: &Binary) {
+    let it = Operated::start(binary, "metrics = '127.0.0.1:0'", "");
+    let follow = |number: u32, status| {
+        let request =
+            format!("GET /mles/c{number}*/feed?follow&key={ANNA} HTTP/1.1\r\nHost: h\r\n\r\n");
+        let mut stream = it.server.tls();
+        assert_eq!(
+            black_box::upgrade(&mut stream, request.as_bytes()).status,
+            status
+        );
+        stream
+    };
+    follow(0, 403);
+    it.server
+        .log()
+        .wait_for("the key of anna may not list channels");
+    it.append("keys", &format!("anna {ANNA} read+list c*"));
+    let poll = || it.server.get(&format!("/mles/c0*/feed?key={ANNA}")).status;
+    wait_until("the permission", poll, |status| *status == 200);
+    let _feeds = Vec::from_iter((0..256).map(|number| follow(number, 200)));
+    assert_eq!(it.problems(), [""; 0]);
+    follow(256, 503);
+    assert_eq!(it.problems(), ["connections_refused"]);
+    assert!(
+        it.status()["problems"]
+            .to_string()
+            .contains("too many different feeds")
+    );
+    let metrics = it.server.ask_metrics("GET /metrics");
+    assert!(metrics.text().contains("{reason=\"too_many_feeds\"} 1\n"));
+}
+
+fn reports_memory_above_the_limit_of_the_group(binary: &Binary) {
+    for (limit, problems) in [(255, &["memory_above_limit"][..]), (256, &[])] {
+        let launch = Launch::with_group_limit(binary, limit << 20);
+        let it = Operated::launch(binary, TempDir::new(), launch, ("memory = '256MiB'", ""));
+        assert_eq!(it.problems(), problems);
     }
 }

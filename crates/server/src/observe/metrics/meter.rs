@@ -89,6 +89,11 @@ impl Meter {
             .collect()
     }
 
+    pub(crate) fn certificate_errors(&self) -> Vec<String> {
+        let resolver = self.certificates.as_ref();
+        resolver.map_or_else(Vec::new, |resolver| lock(&resolver.file_errors).clone())
+    }
+
     /// Adds the metrics of push. Only the first call counts.
     pub fn set_push(&self, counters: Arc<PushCounters>) {
         self.push.get_or_init(|| counters);

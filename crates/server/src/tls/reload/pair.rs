@@ -16,8 +16,8 @@ pub(super) struct CertificatePair {
     pub(super) identity: Identity,
     /// A hash of what the files contained last.
     seen: u64,
-    /// Whether that can't be used, so that `identity` is older.
-    is_wrong: bool,
+    /// Why that can't be used, so that `identity` is older.
+    pub(super) error: Option<String>,
     /// Time of the last expiry warning.
     last_warning: Option<SystemTime>,
 }
@@ -35,7 +35,7 @@ impl CertificatePair {
             seen: hash(&read),
             identity: files.parse(read, now)?,
             files,
-            is_wrong: false,
+            error: None,
             last_warning: None,
         };
         // The fingerprint is for `--fingerprint`, and to compare after a renewal.
@@ -60,13 +60,12 @@ impl CertificatePair {
         if before == self.seen && !requested {
             return false;
         }
-        let was_wrong = std::mem::take(&mut self.is_wrong);
+        let was_wrong = self.error.take().is_some();
         match self.files.parse(read, now) {
             Err(line) => {
-                self.is_wrong = true;
-                lines.push(LogLine::Warning(format!(
-                    "{line}; the old certificate stays in use"
-                )));
+                let error = format!("{line}; the old certificate stays in use");
+                lines.push(LogLine::Warning(error.clone()));
+                self.error = Some(error);
                 false
             }
             Ok(identity) if identity.shows_the_same(&self.identity) => {

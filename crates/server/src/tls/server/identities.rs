@@ -17,29 +17,36 @@ use super::{Identity, since_1970};
 
 /// Selects the first certificate that is valid for the SNI name; the first of all is the default. A replacement applies
 /// to new handshakes.
-pub struct CertificateResolver(Mutex<Arc<[Identity]>>);
+pub struct CertificateResolver {
+    identities: Mutex<Arc<[Identity]>>,
+    /// Why certificates are not those of their files, for `mles status`.
+    pub(crate) file_errors: Mutex<Vec<String>>,
+}
 
 impl CertificateResolver {
     /// The first identity is the default. Without any, every handshake fails.
     pub fn new(identities: Vec<Identity>) -> CertificateResolver {
-        CertificateResolver(Mutex::new(identities.into()))
+        CertificateResolver {
+            identities: Mutex::new(identities.into()),
+            file_errors: Mutex::default(),
+        }
     }
 
     /// The current identities.
     pub fn all(&self) -> Arc<[Identity]> {
-        lock(&self.0).clone()
+        lock(&self.identities).clone()
     }
 
     /// Replaces the identity with this index.
     pub fn replace(&self, number: usize, identity: Identity) {
-        if let Some(before) = Arc::make_mut(&mut lock(&self.0)).get_mut(number) {
+        if let Some(before) = Arc::make_mut(&mut lock(&self.identities)).get_mut(number) {
             *before = identity;
         }
     }
 
     /// Keeps the first `kept` identities, and replaces all others.
     pub fn replace_after(&self, kept: usize, others: Vec<Identity>) {
-        let mut identities = lock(&self.0);
+        let mut identities = lock(&self.identities);
         let kept = identities.iter().take(kept).cloned();
         *identities = kept.chain(others).collect();
     }

@@ -30,7 +30,7 @@ mod waiting;
 pub use dates::DateCorrection;
 use eviction::{NameGroup, Weight};
 pub(crate) use gaps::Comparison;
-pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Place, Position};
+pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
 pub(crate) use losses::{Losses, Mark, Noticed};
 pub(crate) use survey::SurveyState;
 pub(crate) use version_vector::VersionVector;

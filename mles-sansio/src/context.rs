@@ -10,6 +10,7 @@ use crate::control::blocks::Blocks;
 use crate::control::buckets::Buckets;
 use crate::history::calendar::Calendar;
 use crate::history::log::DeletionLog;
+use crate::history::stamps::Stamps;
 use crate::history::{self, Retention, Retentions, TrustedTime};
 
 mod conn_event;
@@ -38,6 +39,7 @@ pub(crate) struct Context {
     pub(crate) shutting_down: bool,
     pub(crate) channels: Channels,
     pub(crate) deletions: DeletionLog,
+    pub(crate) stamps: Stamps,
     pub(crate) buckets: Buckets,
     pub(crate) blocks: Blocks,
     /// `None` until the runtime enables [`history`].
@@ -73,6 +75,7 @@ impl Context {
             node_id: NodeId::of(seed),
             shutting_down: false,
             deletions: DeletionLog::default(),
+            stamps: Stamps::default(),
             buckets: Buckets::default(),
             blocks: Blocks::default(),
             retentions: None,

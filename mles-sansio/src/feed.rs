@@ -14,12 +14,14 @@ mod cursor;
 mod frames;
 mod list;
 mod scope;
+mod start;
 
 pub use cursor::Cursor;
 pub use frames::{Item, compose_header};
 pub(crate) use frames::{confirmation, deletion, entry};
 pub use list::{InvalidList, List};
 pub(crate) use scope::Scope;
+pub(crate) use start::Start;
 
 /// Limit on the messages in the replay of a feed (Z2.3).
 pub const REPLAY_MAX: usize = 10_000;

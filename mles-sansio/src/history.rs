@@ -42,6 +42,7 @@ mod lookup;
 pub(crate) mod repair;
 mod retention;
 mod rows;
+pub(crate) mod stamps;
 pub(crate) mod view;
 
 pub use crate::wire::history_frame as wire;
@@ -56,6 +57,7 @@ pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, 
 pub use repair::{Copies, Merge, RepairStatus, Tombstone, answer_names};
 pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
+pub use stamps::StoredStamps;
 
 /// What the runtime tells the node.
 #[derive(Clone, Debug)]
@@ -137,6 +139,14 @@ pub enum Input {
     Copied(FetchId, Option<Box<Merge>>),
     /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).
     CancelUpload(Box<Caller>),
+    /// The stamp of the entry in the next [`Restore`](crate::Input::Restore), from [`Output::Stamp`].
+    Stamp(u64),
+    /// The runtime stores stamps, so that a feed gets late messages even after a restart (Z3.5). Pass it after the
+    /// stored messages and losses. Then store [`Node::stamps`](crate::Node::stamps) with the first write, and again
+    /// after the shutdown. An archive also has to implement [`Rows::scan_late`] and [`Rows::removed_stamp`].
+    RestoreStamps(Box<StoredStamps>),
+    /// The store may have lost messages, so each reader that resumes from an earlier position needs a gap notice (Z3.6).
+    StoreFailed,
 }
 
 /// What the node asks of the runtime.
@@ -171,6 +181,9 @@ pub enum Output {
     /// After the earlier messages and deletions of the channel, store the result of [`Copies::merge`]. Answer once with
     /// [`Input::Copied`].
     Copy(Box<Copies>),
+    /// Store this stamp with the entry of the next [`Store`](crate::Output::Store). The stamp of any other entry is its
+    /// original date, even after a correction. The node emits this only after [`Input::RestoreStamps`].
+    Stamp(u64),
 }
 
 /// Asks whether the messages of a sender are stored (V7.2).

@@ -163,7 +163,8 @@ impl Node {
             Event::Timeout => self.handle_timeout(),
             Event::Restored { channel, entry } => {
                 cx.out.has_restored = true;
-                self.restore_entry(&channel, entry.into(), Noticed::Earlier);
+                let stamp = entry.ts;
+                self.restore_entry(&channel, entry.into(), stamp, Noticed::Earlier);
             }
             Event::Shutdown => self.shutdown(),
         }

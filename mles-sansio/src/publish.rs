@@ -120,6 +120,8 @@ pub struct Published {
     pub id: EntryId,
     /// The time of its entry, in microseconds since 1970.
     pub ts: u64,
+    /// Where a feed resumes after it.
+    pub cursor: crate::feed::Cursor,
     /// Whether the window has it. It may be too large for that (M3.7, M3.8).
     pub is_kept: bool,
     /// Who has sent it.

@@ -21,6 +21,7 @@ mod device;
 mod duplicate;
 mod feed;
 mod feed_catch_up;
+mod feed_position;
 mod feed_replay;
 mod introspection;
 mod invariants;
@@ -43,12 +44,13 @@ use access::{Access, AwaitCheck, Permit};
 use catch_up::{CatchUp, CatchUps};
 use device::Device;
 use feed::{Feed, Feeds};
-pub(crate) use feed::{report_deletion_to_feeds, send_to_feeds};
+pub(crate) use feed::{report_deletion_to_feeds, report_gap_to_feeds, send_to_feeds};
 use moderation::Usage;
 use pacing::{Held, Pacing};
 use private_channels::PrivateChannels;
 use receipts::{EndedSenders, Numbering};
 use slowdown::Slowdown;
+pub(crate) use watch::Overtaken;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sessions {

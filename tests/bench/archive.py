@@ -82,7 +82,7 @@ def fill(program: str, file: Path, size: int) -> None:
     with closing(sqlite3.connect(file)) as database:
         database.executescript("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -500000")
         channels = [(n, f"channel{n}") for n in range(1, CHANNELS + 1)]
-        database.executemany("INSERT INTO kept VALUES (?, ?, 1, 'forever')", channels)
+        database.executemany("INSERT INTO kept (id, name, bytes, retention) VALUES (?, ?, 1, 'forever')", channels)
         origins = [(n, (n << 80).to_bytes(16, "big")) for n in range(1, SERVERS + 1)]
         database.executemany("INSERT INTO origin VALUES (?, ?)", origins)
         database.execute(FILL, {"size": size})

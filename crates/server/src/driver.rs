@@ -177,7 +177,7 @@ impl<'a> Driver<'a> {
             push.apply(&for_push);
         }
         if is_shutdown {
-            self.history.close();
+            self.history.close(self.node);
             self.push
                 .into_iter()
                 .for_each(|push| _ = push.begin_shutdown());
@@ -220,6 +220,7 @@ fn execute_history(
         history::Output::Commit(commit) => recorder.report(*commit),
         history::Output::Copy(copies) => recorder.copy(copies),
         history::Output::TrustedTime(time) => recorder.record_time(*time),
+        history::Output::Stamp(stamp) => recorder.next_stamp = Some(stamp),
         history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
         history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),
         history::Output::Evicted(channel) => {

@@ -10,6 +10,7 @@ use siphasher::sip::SipHasher24;
 use super::references::split_reference;
 use super::{Alert, Captioned, Fields, Priority, TAG_MAX, TAGS_MAX, prefix};
 use crate::api::{Entry, EntryId, Kind, Name};
+use crate::feed::Cursor;
 
 /// The start of each tag that describes a [`Version`].
 pub const TAG_PREFIX: &str = "sid~";
@@ -148,15 +149,17 @@ impl Search {
         }
     }
 
-    /// Takes the messages of a channel, newest first, until it breaks. `alias` is the sequence ID
-    /// of a message that has none in its tags.
-    pub fn visit(&mut self, entry: &Entry, alias: &str) -> ControlFlow<()> {
+    /// Examines the next older message. Its cursor serves as its sequence ID if it has none.
+    pub fn visit(&mut self, channel: &str, entry: &Entry, stamp: u64) -> ControlFlow<()> {
         let payload = &entry.frame.payload;
         let text = match entry.frame.kind {
             Kind::Text => str::from_utf8(payload).unwrap_or_default(),
             Kind::Binary => Captioned::parse(payload).map_or("", |file| file.caption),
         };
         let alert = Alert::parse(text);
+        let is_named =
+            Cursor::parse(&self.wanted).is_some_and(|cursor| cursor.names(channel, entry, stamp));
+        let alias = if is_named { &*self.wanted } else { "" };
         let earlier = Version::of(&alert).unwrap_or_else(|| Version::new(alias, State::Open));
         if entry.uid != self.uid {
             if earlier.id == self.wanted {

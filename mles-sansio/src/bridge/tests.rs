@@ -49,7 +49,7 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
                 sent: None,
                 who: None,
             };
-            it.accept_own(cx.now, cx.node_id, message, &cx.config)
+            it.accept_own(cx.now, cx.node_id, message, &mut cx.stamps, &cx.config)
         });
     }
     assert_eq!(messages, [("bob".into(), bob), ("there".into(), hello)]);
@@ -96,6 +96,7 @@ fn the_first_comparison_sends_nothing_back_that_came_from_the_server() {
                     sent,
                     who: None,
                 },
+                &mut cx.stamps,
                 &cx.config,
             )
         });

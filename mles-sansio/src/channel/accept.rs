@@ -1,8 +1,9 @@
 //! Accepting messages: numbers, time stamps and duplicates (spec: M1, M3, S1).
 
-use super::{Arrival, Channel, Dropped, Noticed};
+use super::{Arrival, Channel, Dropped, Mark, Noticed};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
+use crate::history::stamps::{Change, Stamps};
 
 /// A message that this node is the first to accept.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,6 +18,7 @@ pub(crate) struct NewMessage {
 /// An accepted message with all that its distribution needs.
 pub(crate) struct Accepted {
     pub(crate) frames: Frames,
+    pub(crate) stamp: u64,
     /// Number of members without a token, and with one.
     pub(crate) members: usize,
     pub(crate) members_with_token: usize,
@@ -43,6 +45,7 @@ impl Channel {
         now: Now,
         origin: NodeId,
         message: NewMessage,
+        stamps: &mut Stamps,
         config: &Config,
     ) -> Result<Accepted, NewMessage> {
         // S1.4: the node has to take a new id.
@@ -65,26 +68,38 @@ impl Channel {
             uid,
             frame,
         };
-        Ok(self.accept(Record { entry, sent }, who, config))
+        let stamp = stamps.next(entry.ts, now.unix);
+        Ok(self.accept(Record { entry, sent }, stamp, who, config))
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
     /// `origins` the limit on the version vector.
     pub(crate) fn accept_numbered(
         &mut self,
+        now: Now,
         own: NodeId,
         mut record: Record,
         origins: usize,
+        stamps: &mut Stamps,
         config: &Config,
     ) -> Option<Accepted> {
         if self.has_accepted(own, &record) {
             return None;
         }
-        let is_repeated = self.history.losses.recover(&record);
+        let lost = self.history.losses.recover(&record);
         self.count_as_accepted(own, &mut record.entry, origins);
-        let mut accepted = self.accept(record, None, config);
-        // Z2.1: feeds outlast a channel, so they have had this message or a gap notice.
-        accepted.is_observed &= !is_repeated;
+        // Z2.1: feeds outlast a channel, so a message that returns does not count as new.
+        let stamp = match lost {
+            Some(Mark { seq, ts, stamp, .. }) => {
+                stamps.add_change(&self.name, Change { stamp, ts });
+                stamps.raise(record.ts);
+                // Only the last message of a loss has a known stamp.
+                record.ts.max(if record.seq == seq { stamp } else { 0 })
+            }
+            None => stamps.next(record.ts, now.unix),
+        };
+        let mut accepted = self.accept(record, stamp, None, config);
+        accepted.is_observed &= lost.is_none();
         Some(accepted)
     }
 
@@ -102,7 +117,13 @@ impl Channel {
     }
 
     /// Stores a new message in the history.
-    fn accept(&mut self, record: Record, who: Option<Name>, config: &Config) -> Accepted {
+    fn accept(
+        &mut self,
+        record: Record,
+        stamp: u64,
+        who: Option<Name>,
+        config: &Config,
+    ) -> Accepted {
         if self.known_from == u64::MAX {
             self.known_from = record.ts;
         }
@@ -118,6 +139,7 @@ impl Channel {
         let noticed = Noticed::After(self.seq);
         Accepted {
             frames,
+            stamp,
             members: self.members.len() - self.members_with_token,
             members_with_token: self.members_with_token,
             members_with_stubs: self.members_with_stubs,
@@ -129,6 +151,7 @@ impl Channel {
                 record,
                 Arrival {
                     who: who.as_ref(),
+                    stamp,
                     noticed,
                 },
                 config,

@@ -41,8 +41,8 @@ pub(crate) struct Channels {
     ts_floor: u64,
     /// The latest time stamp of any channel.
     pub(crate) latest_date: u64,
-    /// The logical clock of all histories, which orders their messages by arrival.
-    pub(crate) clock: u64,
+    /// The logical clock of all histories.
+    clock: u64,
     /// The observers whose scope has a prefix. A new channel may match it.
     pub(super) prefixes: Vec<(GroupId, Scope)>,
     pub(crate) forgotten: Forgotten,

@@ -69,7 +69,14 @@ mod tests {
                 frame,
             };
             cx.channels.update(room, |channel| {
-                channel.accept_numbered(cx.node_id, entry.into(), 8, &cx.config)
+                channel.accept_numbered(
+                    cx.now,
+                    cx.node_id,
+                    entry.into(),
+                    8,
+                    &mut cx.stamps,
+                    &cx.config,
+                )
             });
         };
         let now = cx.now.unix;

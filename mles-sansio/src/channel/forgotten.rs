@@ -4,8 +4,8 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::channels::Channels;
-use super::{Channel, Losses, Mark, Noticed, Place};
-use crate::api::Name;
+use super::{Channel, Losses, Mark, Noticed};
+use crate::api::{GroupId, Name};
 
 /// The number of forgotten channels whose names are remembered.
 const FORGOTTEN_MAX: usize = 256;
@@ -28,10 +28,10 @@ pub(crate) struct ForgottenChannel {
     losses: Losses,
 }
 
-/// No lost message has a later place or time.
+/// No lost message has a later stamp or time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LostMessages {
-    pub(crate) place: Place,
+    pub(crate) stamp: u64,
     pub(crate) ts: u64,
     /// Whether they were merely old (L1.3).
     pub(crate) has_expired: bool,
@@ -40,7 +40,7 @@ pub(crate) struct LostMessages {
 impl LostMessages {
     fn merge(self, other: Self) -> Self {
         Self {
-            place: self.place.max(other.place),
+            stamp: self.stamp.max(other.stamp),
             ts: self.ts.max(other.ts),
             has_expired: self.has_expired && other.has_expired,
         }
@@ -50,28 +50,22 @@ impl LostMessages {
 impl Forgotten {
     pub(super) fn record(&mut self, channel: &Channel) {
         let history = &channel.history;
-        let lost = history
-            .losses
-            .own()
-            .map(|mark| (history.latest_loss(), *mark));
+        let noticed = Noticed::After(channel.seq);
         let expired = history
             .newest_messages()
-            .map(|(place, record)| (place, Mark::of_entry(record, Noticed::After(channel.seq))));
+            .map(|(stamp, record)| Mark::of_entry(record, noticed).stamped(stamp));
         let has_expired = history.messages().next().is_some();
-        for (place, mark) in lost.chain(expired) {
-            self.add(
-                &channel.name,
-                mark,
-                LostMessages {
-                    place,
-                    ts: mark.ts,
-                    has_expired,
-                },
-            );
+        for mark in history.losses.own().copied().chain(expired) {
+            self.add(&channel.name, mark, has_expired);
         }
     }
 
-    fn add(&mut self, name: &Name, mark: Mark, lost: LostMessages) {
+    pub(crate) fn add(&mut self, name: &Name, mark: Mark, has_expired: bool) {
+        let lost = LostMessages {
+            stamp: mark.stamp,
+            ts: mark.ts,
+            has_expired,
+        };
         let known = self
             .recent
             .iter()
@@ -96,15 +90,21 @@ impl Forgotten {
         }
     }
 
-    /// Whether the node may have had a message of this time before it forgot the channel.
-    pub(crate) fn may_contain(&self, name: &str, ts: u64) -> bool {
-        let recent = self.recent.iter().filter(|channel| *channel.name == *name);
-        let mut lost = recent.map(|channel| &channel.lost).chain(&self.earlier);
-        lost.any(|lost| lost.ts >= ts)
+    /// The latest date and the highest stamp that each channel has lost. The empty name stands for unknown channels.
+    pub(crate) fn latest(&self) -> impl Iterator<Item = (&str, u64, u64)> {
+        let recent = self
+            .recent
+            .iter()
+            .map(|channel| (&*channel.name, channel.lost));
+        let known = recent.chain(self.earlier.map(|lost| ("", lost)));
+        let of_all = self.of_all_channels.map(|mark| ("", mark.ts, mark.stamp));
+        known
+            .map(|(name, lost)| (name, lost.ts, lost.stamp))
+            .chain(of_all)
     }
 
     /// The losses that a new channel starts with.
-    pub(super) fn inheritance(&self, name: &str) -> Vec<Mark> {
+    pub(crate) fn inheritance(&self, name: &str) -> Vec<Mark> {
         let channel = self.recent.iter().find(|channel| *channel.name == *name);
         let losses = channel.into_iter().flat_map(|channel| channel.losses.own());
         losses.chain(&self.of_all_channels).copied().collect() // V2.1, V2.5
@@ -122,20 +122,35 @@ impl Forgotten {
 }
 
 impl Channels {
-    /// Records a stored loss of a channel that the node lacks. Feeds must learn of a loss that is news to this run.
-    pub(crate) fn restore_forgotten(&mut self, name: &Name, mark: Mark, noticed: Noticed) {
-        let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
-        let mut place = Place::Restored(mark.ts, 0);
-        if noticed != Noticed::Earlier && !self.forgotten.inheritance(name).iter().any(reaches) {
-            self.clock += 1;
-            place = Place::Accepted(self.clock);
+    /// The channel, the server and the stamp of each loss whose date does not show its stamp.
+    pub(crate) fn late_losses(&self) -> impl Iterator<Item = (&str, u64, u64)> {
+        let held = self.iter_from(GroupId(0)).flat_map(|(_, channel)| {
+            channel
+                .history
+                .losses
+                .iter()
+                .map(|mark| (&channel.name, mark))
+        });
+        let late = held
+            .chain(self.forgotten_losses())
+            .filter(|(_, mark)| mark.stamp > mark.ts);
+        late.map(|(name, mark)| (&**name, mark.id().server, mark.stamp))
+            .chain(self.forgotten.earlier.map(|lost| ("", 0, lost.stamp)))
+    }
+
+    /// Takes an item of [`late_losses`](Self::late_losses) from the previous run.
+    pub(crate) fn restore_late_loss(&mut self, name: &str, server: u64, stamp: u64) {
+        let Forgotten {
+            recent, earlier, ..
+        } = &mut self.forgotten;
+        if let Some(channel) = self.by_name.get(name).and_then(|id| self.by_id.get_mut(id)) {
+            channel.history.losses.restore_stamp(server, stamp);
+        } else if let Some(channel) = recent.iter_mut().find(|channel| *channel.name == *name) {
+            channel.losses.restore_stamp(server, stamp);
+            channel.lost.stamp = channel.lost.stamp.max(stamp);
+        } else if let Some(earlier) = earlier {
+            earlier.stamp = earlier.stamp.max(stamp);
         }
-        let lost = LostMessages {
-            place,
-            ts: mark.ts,
-            has_expired: true,
-        };
-        self.forgotten.add(name, mark, lost);
     }
 
     /// The losses of the forgotten channels that have not been created again.

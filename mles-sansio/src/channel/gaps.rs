@@ -241,6 +241,7 @@ impl Channel {
                 seq: first - 1,
                 ts,
                 noticed: Noticed::Earlier,
+                stamp: ts,
             });
         let losses = self.history.losses.iter().map(|mark| (*mark, false));
         unknown.map(|mark| (mark, true)).chain(losses)

@@ -18,7 +18,6 @@ mod replay_content;
 mod replays;
 mod senders;
 
-pub(crate) use arrival::Place;
 pub(crate) use replay_content::{Form, ReplayContent};
 use replays::{Pinned, Replay};
 use senders::Senders;
@@ -57,6 +56,7 @@ impl Bounds {
 pub(crate) struct Arrival<'a> {
     /// The name of the rule that has admitted the sender.
     pub(crate) who: Option<&'a Name>,
+    pub(crate) stamp: u64,
     /// For the losses that the entry causes.
     pub(crate) noticed: Noticed,
 }
@@ -118,8 +118,6 @@ pub(crate) struct History {
     senders: Senders,
     /// A logical clock that orders insertions, evictions and replays. All channels share it.
     pub(super) changes: u64,
-    /// The latest `inserted_at` among the lost messages that were not restored.
-    lost_at: u64,
     /// Unfinished replays by the `changes` at their start, which is also their id.
     replays: BTreeMap<u64, Replay>,
     /// Replays that pin evicted entries.
@@ -142,8 +140,7 @@ struct Stored {
     enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
-    /// Whether it came from a store, so that `inserted_at` is not the time of its arrival.
-    is_restored: bool,
+    stamp: u64,
 }
 
 impl History {
@@ -157,11 +154,16 @@ impl History {
         announces: bool,
         bounds: Bounds,
     ) -> Dropped {
-        let Arrival { who, noticed } = arrival;
+        let Arrival {
+            who,
+            stamp,
+            noticed,
+        } = arrival;
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
             if !announces {
-                self.record_loss(Mark::of_entry(&entry, noticed)); // V2.1
+                self.losses
+                    .record_new(Mark::of_entry(&entry, noticed).stamped(stamp)); // V2.1
             }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
@@ -209,7 +211,7 @@ impl History {
                 record: entry,
                 enveloped: None,
                 inserted_at,
-                is_restored: noticed == Noticed::Earlier,
+                stamp,
             },
         );
         if self.senders.record(inserted_at, who) {
@@ -246,11 +248,8 @@ impl History {
         let oldest = self.lists[from].pop_front()?;
         self.changes += 1;
         if MESSAGES.contains(&from) {
-            let mark = Mark::of_entry(&oldest.record, noticed);
+            let mark = Mark::of_entry(&oldest.record, noticed).stamped(oldest.stamp);
             self.losses.record_new(mark); // V2.1
-            if !oldest.is_restored {
-                self.lost_at = self.lost_at.max(oldest.inserted_at);
-            }
         }
         Some(self.remove(from, oldest))
     }
@@ -374,6 +373,10 @@ impl History {
     /// The name of the rule that has admitted an entry's sender.
     pub(crate) fn who(&self, order: Position) -> Option<&Name> {
         self.senders.get(self.find(order)?.inserted_at)
+    }
+
+    pub(crate) fn stamp(&self, order: Position) -> Option<u64> {
+        Some(self.find(order)?.stamp)
     }
 
     fn find(&self, order: Position) -> Option<&Stored> {

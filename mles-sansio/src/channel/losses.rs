@@ -1,6 +1,7 @@
 //! The newest message of each origin that a channel has lost (spec: V2.1).
 
 use alloc::vec::Vec;
+use core::hash::{Hash, Hasher};
 
 use crate::api::{Entry, EntryId, Name, NodeId};
 use crate::history::Loss;
@@ -15,12 +16,21 @@ pub(crate) struct Losses {
     pub(crate) inherited: Vec<Mark>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Mark {
     pub(crate) origin: NodeId,
     pub(crate) seq: u64,
     pub(crate) ts: u64,
     pub(crate) noticed: Noticed,
+    /// The highest stamp among the lost messages that this server has had. It is not below `ts`.
+    pub(crate) stamp: u64,
+}
+
+impl Hash for Mark {
+    /// Only feeds depend on stamps.
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.origin, self.seq, self.ts, self.noticed).hash(state);
+    }
 }
 
 /// When this node learned of a loss.
@@ -38,6 +48,7 @@ impl Mark {
             origin: loss.origin,
             seq: loss.seq,
             ts: loss.ts,
+            stamp: loss.ts,
             noticed,
         }
     }
@@ -47,8 +58,15 @@ impl Mark {
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
+            stamp: entry.ts,
             noticed,
         }
+    }
+
+    /// Raises the stamp.
+    pub(crate) fn stamped(mut self, stamp: u64) -> Self {
+        self.stamp = self.stamp.max(stamp);
+        self
     }
 
     pub(crate) fn to_loss(self, channel: &Name) -> Loss {
@@ -65,8 +83,8 @@ impl Losses {
     #[inline]
     pub(crate) fn record(&mut self, mark: Mark) {
         match self.own.iter_mut().rfind(|it| it.origin == mark.origin) {
-            Some(known) if known.seq >= mark.seq => {}
-            Some(known) => *known = mark,
+            Some(known) if known.seq >= mark.seq => *known = known.stamped(mark.stamp),
+            Some(known) => *known = mark.stamped(known.stamp),
             None => self.add_origin(mark),
         }
     }
@@ -80,8 +98,11 @@ impl Losses {
             .iter_mut()
             .rfind(|known| known.origin == mark.origin)
         {
-            Some(known) if known.seq >= mark.seq => known.ts = known.ts.max(mark.ts),
-            Some(known) => *known = mark,
+            Some(known) if known.seq >= mark.seq => {
+                known.ts = known.ts.max(mark.ts);
+                known.stamp = known.stamp.max(mark.stamp);
+            }
+            Some(known) => *known = mark.stamped(known.stamp),
             None => self.add_origin(mark),
         }
     }
@@ -122,18 +143,23 @@ impl Losses {
     }
 
     /// A peer supplies a message. It has reported its own losses before (V5.3), so an inherited one is obsolete.
-    /// Returns whether this run has lost the message before it forgot the channel.
+    /// Returns the inherited loss that includes the message.
     #[inline]
-    pub(crate) fn recover(&mut self, entry: &Entry) -> bool {
-        if self.inherited.is_empty() {
-            return false;
-        }
-        let was_lost = self.inherited.iter().any(|mark| {
-            mark.origin == entry.origin && mark.seq >= entry.seq && mark.noticed != Noticed::Earlier
-        });
+    pub(crate) fn recover(&mut self, entry: &Entry) -> Option<Mark> {
+        let reaches = |mark: &&Mark| mark.origin == entry.origin && mark.seq >= entry.seq;
+        let lost = *self.inherited.iter().find(reaches)?;
         self.inherited
             .retain(|mark| (mark.origin, mark.seq) != (entry.origin, entry.seq));
-        was_lost
+        Some(lost)
+    }
+
+    /// Gives a restored loss the stamp that it had in the previous run.
+    pub(super) fn restore_stamp(&mut self, server: u64, stamp: u64) {
+        for mark in self.own.iter_mut().chain(&mut self.inherited) {
+            if mark.id().server == server {
+                *mark = mark.stamped(stamp);
+            }
+        }
     }
 
     pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {

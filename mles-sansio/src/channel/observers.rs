@@ -100,11 +100,14 @@ impl Channels {
         found
     }
 
-    /// The groups of the feeds that match a name, even if no such channel exists.
-    pub(crate) fn feeds_of(&self, name: &str) -> Vec<GroupId> {
+    /// The groups of the feeds that may read a message of this time, even if its channel does not exist.
+    pub(crate) fn feeds_of(&self, name: &str, ts: u64) -> Vec<GroupId> {
         let existing = self.by_name(name).map(|it| it.observers.clone());
         let observers = existing.unwrap_or_else(|| self.observers_of_new(name));
-        let groups = observers.into_iter().map(|it| it.id);
+        let groups = observers
+            .into_iter()
+            .filter(|it| it.from <= ts)
+            .map(|it| it.id);
         groups.filter(|it| *it != GroupId::SILENCE).collect()
     }
 

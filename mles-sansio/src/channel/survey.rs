@@ -83,6 +83,7 @@ impl Channel {
                     seq: id.number,
                     ts,
                     noticed: Noticed::Earlier,
+                    stamp: ts,
                 });
             }
         }

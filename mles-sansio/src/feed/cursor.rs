@@ -5,8 +5,9 @@ use core::hash::Hasher;
 
 use siphasher::sip::SipHasher24;
 
-use crate::api::EntryId;
 use crate::api::limits::NUMBER_MAX;
+use crate::api::{Entry, EntryId};
+use crate::history::stamps::STAMP_MAX;
 
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const BASE: u64 = DIGITS.len() as u64;
@@ -14,22 +15,43 @@ const TIME_DIGITS: usize = 9;
 const HASH_DIGITS: usize = 3;
 
 /// Where a feed resumes. It is written as 12 letters and digits, and stays valid across restarts
-/// and on other servers of a network.
+/// and on other servers of a network. On another server, the cursor of a late message causes a gap notice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Cursor {
+    /// A date, or [`STAMP_MAX`] plus a stamp. In the second case, `hash` identifies the run that has given the stamp.
     ts: u64,
     /// Tells apart the messages of one time, by their channel and origin. No message has 0.
     hash: u64,
 }
 
 impl Cursor {
-    /// The cursor of a message with this time stamp.
+    /// The cursor of a message with this time stamp. A server gives a message that has arrived late another cursor.
     #[must_use]
     pub fn of(channel: &str, id: EntryId, ts: u64) -> Self {
         let mut hasher = SipHasher24::new_with_keys(id.server, 0);
         hasher.write(channel.as_bytes());
-        let hash = 1 + hasher.finish() % (BASE.pow(HASH_DIGITS as u32) - 1);
+        let hash = Self::tag(hasher.finish());
         Self { ts, hash }
+    }
+
+    pub(crate) fn tag(number: u64) -> u64 {
+        1 + number % (BASE.pow(HASH_DIGITS as u32) - 1)
+    }
+
+    /// The position after a stamp of the run with this [tag](Self::tag).
+    pub(crate) fn in_run(tag: u64, stamp: u64) -> Self {
+        Self {
+            ts: STAMP_MAX + stamp,
+            hash: tag,
+        }
+    }
+
+    pub(crate) fn run(self) -> Option<u64> {
+        (self.ts >= STAMP_MAX && !self.is_time()).then_some(self.hash)
+    }
+
+    pub(crate) fn is_time(self) -> bool {
+        self.hash == 0
     }
 
     /// The cursor before the first message of a time, in microseconds since 1970.
@@ -53,10 +75,16 @@ impl Cursor {
         (ts < NUMBER_MAX).then_some(Self { ts, hash })
     }
 
-    /// Its time, in microseconds since 1970.
+    /// Its time, in microseconds since 1970. For a message that has arrived late, this is after the message's date.
     #[must_use]
     pub fn ts(self) -> u64 {
-        self.ts
+        self.ts - self.run().map_or(0, |_| STAMP_MAX)
+    }
+
+    /// Whether this server or another one can have given this cursor to an entry.
+    pub(crate) fn names(self, channel: &str, entry: &Entry, stamp: u64) -> bool {
+        let is_at = |time| self.is_of(channel, entry.id(), time);
+        self.run().is_some() && self.ts() == stamp || is_at(entry.ts) || is_at(stamp)
     }
 
     /// Whether it is the cursor of this message.

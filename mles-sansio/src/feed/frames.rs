@@ -9,6 +9,7 @@ use super::{Cursor, List};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{Frame, Key, Name, Record};
 use crate::history::IdRange;
+use crate::history::stamps::Stamps;
 use crate::wire::auth;
 use crate::wire::envelope::{self, Envelope};
 use crate::wire::header::{self, WATCHER_MARK};
@@ -114,12 +115,12 @@ pub(crate) fn confirmation(cursor: Cursor, has_gap: bool) -> Frame {
 }
 
 /// A message with the envelope of a feed (Z2.2).
-pub(crate) fn entry(channel: &str, record: &Record) -> Frame {
+pub(crate) fn entry(stamps: &Stamps, channel: &str, record: &Record, stamp: u64) -> Frame {
     let payload = &record.frame.payload;
     let mut line = envelope::entry_fields(record, channel.len() + FIELDS_LENGTH + payload.len());
     line.push_str(r#","channel":""#);
     json::escape(channel, &mut line);
-    let cursor = Cursor::of(channel, record.id(), record.ts);
+    let cursor = stamps.cursor(channel, record.id(), record.ts, stamp);
     _ = writeln!(line, r#"","cursor":"{cursor}"}}"#);
     let mut bytes = line.into_bytes();
     bytes.extend_from_slice(payload);

@@ -68,6 +68,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
     // A reader with a later message was told before, unless an earlier batch has sent that message.
     let untold_from = floor.max(if fetch.is_first { left_at } else { 0 });
     let is_unplaced = is_unplaced
+        || is_overtaken(rows, fetch)?
         || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, untold_from)?;
     holes.retain(|hole| {
         let is_covered = hole
@@ -115,6 +116,33 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         first.follows_hole |= fetch.is_first && (has_expired || is_unplaced);
     }
     Ok(())
+}
+
+/// Whether a message before the start of a watcher may have arrived after the watcher's id (V6.6).
+fn is_overtaken<R: Rows>(rows: &R, fetch: &Fetch) -> Result<bool, R::Error> {
+    let Some(overtaken) = fetch.overtaken else {
+        return Ok(false);
+    };
+    let mut passed = overtaken.passed;
+    for &id in &fetch.since {
+        rows.scan(Scan::from_id(id).backward(), &mut |row| {
+            if row.record.id().server == id.server {
+                passed = passed.max(row.stamp());
+            }
+            ControlFlow::Break(())
+        })?;
+    }
+    let mut is_found = overtaken.latest.max(rows.removed_stamp()?) > passed;
+    let later = Scan::from_position(Position::before_time(passed + 1));
+    rows.scan_late(later, overtaken.hidden_before, &mut |row| {
+        is_found |= row.record.ts < fetch.start;
+        if is_found {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
+    })?;
+    Ok(is_found)
 }
 
 /// Whether the archive has no trace of a message from `floor` on that the window has lost. A damaged file can hide

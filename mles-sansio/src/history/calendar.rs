@@ -12,7 +12,7 @@ const PROBATION: u64 = 24 * 60 * 60 * SECOND;
 /// The stored trusted time may lag by this much.
 const STORE_INTERVAL: u64 = 10 * 60 * SECOND;
 /// A clock before 2020 has not been set.
-const EARLIEST: u64 = 1_577_836_800 * SECOND;
+pub(crate) const EARLIEST: u64 = 1_577_836_800 * SECOND;
 
 /// A time that has certainly passed. A runtime stores it with the history. All fields are in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

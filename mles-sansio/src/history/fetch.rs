@@ -7,6 +7,7 @@ use core::time::Duration;
 use super::repair::{Query, Reply};
 use super::{FeedBatch, FeedFetch, Loss};
 use crate::api::{Config, ConnId, EntryId, GroupId, Name, Record};
+use crate::session::Overtaken;
 
 /// Limit on the cost of the messages in one answer, in bytes. A single message may exceed it.
 pub const FETCH_BYTES: u64 = 256 << 10;
@@ -72,6 +73,7 @@ pub struct Fetch {
     pub(crate) repair: Option<Box<Query>>,
     /// Those losses of which this server cannot have told the client.
     pub(crate) untold: Vec<EntryId>,
+    pub(crate) overtaken: Option<Overtaken>,
 }
 
 impl Fetch {
@@ -96,6 +98,7 @@ impl Fetch {
             bytes: FETCH_BYTES,
             waited: Duration::ZERO,
             untold: Vec::new(),
+            overtaken: None,
             feed: None,
             repair: None,
         }
@@ -258,9 +261,24 @@ pub struct Archived {
     pub stub: Option<Stub>,
     /// Whether messages may be missing before this one.
     pub follows_hole: bool,
+    /// The stamp if the message is late, or else 0.
+    pub(crate) late_stamp: u64,
 }
 
 impl Archived {
+    /// The message's place in the order of arrival. It equals the date, unless the message has arrived late.
+    #[must_use]
+    pub fn stamp(&self) -> u64 {
+        self.late_stamp.max(self.record.ts)
+    }
+
+    /// The same message with a stamp from [`Output::Stamp`](super::Output::Stamp).
+    #[must_use]
+    pub fn stamped(mut self, stamp: u64) -> Self {
+        self.late_stamp = if stamp > self.record.ts { stamp } else { 0 };
+        self
+    }
+
     /// Replaces a payload above `stubs` by a stub. Returns the size that the payload has after it is loaded.
     #[inline]
     pub(crate) fn apply_stubs(&mut self, stubs: Option<u64>) -> u64 {
@@ -294,6 +312,7 @@ impl From<Record> for Archived {
             record,
             stub: None,
             follows_hole: false,
+            late_stamp: 0,
         }
     }
 }

@@ -174,6 +174,23 @@ pub trait Rows {
         Ok(found)
     }
 
+    /// For a runtime that [stores stamps](super::Input::RestoreStamps): like [`scan`](Self::scan) by position, but only
+    /// for the rows whose stamp is above their date, and with the stamp in place of the date. Rows that are dated before
+    /// `floor` are left out.
+    fn scan_late(
+        &self,
+        _scan: Scan,
+        _floor: u64,
+        _visit: &mut dyn FnMut(Archived) -> ControlFlow<()>,
+    ) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
+    /// The highest stamp of such a row that a retention or a size limit has removed, or 0.
+    fn removed_stamp(&self) -> Result<u64, Self::Error> {
+        Ok(0)
+    }
+
     /// Replaces a stub of [`scan`](Self::scan) by its payload, or marks the stub as expired.
     fn load(&self, _message: &mut Archived) -> Result<(), Self::Error> {
         Ok(())

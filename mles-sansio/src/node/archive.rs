@@ -22,7 +22,17 @@ impl Node {
                 self.cx.retentions = Some(retentions);
                 self.cx.channels.forgotten.is_inherited = true;
             }
-            Input::RestoreDeletion(deletion) => self.delete(deletion, Cause::Restored),
+            Input::RestoreDeletion(deletion) => {
+                self.cx.stamps.raise(deletion.newest.min(self.cx.now.unix));
+                self.delete(deletion, Cause::Restored);
+            }
+            Input::Stamp(stamp) => self.cx.stamps.announced = Some(stamp),
+            Input::RestoreStamps(_) if self.cx.retentions.is_none() => {}
+            Input::RestoreStamps(stored) => {
+                let cx = &mut self.cx;
+                cx.stamps
+                    .restore(&stored, &mut cx.channels, cx.node_id, cx.now.unix);
+            }
             Input::RestoreLoss(loss) if loss.channel.is_empty() => self.restore_loss_of_all(&loss),
             Input::RestoreLoss(loss) => self.restore_loss(&loss, None),
             Input::Delete {
@@ -38,6 +48,14 @@ impl Node {
             Input::Erase(deletion) => self.delete(deletion, Cause::Local),
             Input::Fetched(fetched) => match fetched.id.0 {
                 Purpose::CatchUp(conn) => {
+                    // The archive can contain copies of which the node has not heard yet.
+                    if let Some((newest, _)) = fetched
+                        .feed
+                        .as_ref()
+                        .and_then(|batch| batch.newest.as_ref())
+                    {
+                        self.cx.stamps.raise(newest.stamp);
+                    }
                     self.sessions.handle_fetched(&mut self.cx, conn, *fetched);
                 }
                 Purpose::Refill(group) => self.finish_refill(group, *fetched),
@@ -62,6 +80,7 @@ impl Node {
                 Purpose::Foreign => {}
             },
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
+            Input::StoreFailed => self.cx.stamps.doubt_all(), // Z3.6
             Input::Repair => {
                 self.peering.links.repeat_surveys(&mut self.cx);
                 self.peering.links.schedule_repair(&self.cx, None);
@@ -107,10 +126,13 @@ impl Node {
         let cx = &mut self.cx;
         let recorded = cx.channels.update(group, |channel| {
             let mark = Mark::of(&loss, Noticed::After(channel.seq));
-            channel.history.record_loss(mark);
+            channel.history.losses.record_new(mark);
+            let accepted = channel.versions.highest(loss.origin).unwrap_or(loss.seq);
+            cx.stamps.reserve(loss.seq.saturating_sub(accepted));
             (mark, channel.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
+            cx.stamps.doubt(&loss.channel, loss.ts); // Z3.6
             self.sessions.report_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
             self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.3
@@ -146,13 +168,14 @@ impl Node {
             return;
         };
         for message in messages {
+            let stamp = message.stamp();
             let record = message.record;
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
-                None => self.restore_entry(&channel, record, Noticed::Earlier),
+                None => self.restore_entry(&channel, record, stamp, Noticed::Earlier),
                 Some(_) if self.holds(&channel, &record) => {}
                 Some(_) => {
-                    let mark = Mark::of(&loss, Noticed::Earlier);
+                    let mark = Mark::of(&loss, Noticed::Earlier).stamped(stamp);
                     self.cx
                         .channels
                         .update(group, |channel| channel.history.losses.record(mark));

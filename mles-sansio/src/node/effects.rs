@@ -12,7 +12,7 @@ use crate::context::{ConnEvent, Context};
 use crate::feed::NamesState;
 use crate::session::{Joiner, Sessions};
 use crate::wire::{envelope, header};
-use crate::{peering, session};
+use crate::{history, peering, session};
 
 /// Where a message came from. It is not sent back there.
 #[derive(Clone, Copy, Debug)]
@@ -203,7 +203,7 @@ impl Node {
         let cx = &mut self.cx;
         let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_own(now, cx.node_id, message, &cx.config)
+            channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)
         });
         match accepted {
             Some(Ok(accepted)) => self.distribute(group, accepted, sender),
@@ -274,13 +274,16 @@ impl Node {
             self.bridges.send(cx, group, &record, bridge);
             self.subscribers.accept(cx, group, &record, link.is_some());
             if accepted.is_observed {
-                self.observe(group, &record);
+                self.observe(group, &record, accepted.stamp);
             }
             if let Some((channel, who)) = accepted.stored {
                 self.peering
                     .links
                     .offer_entry(&self.cx, (&channel, group), &record, link);
                 self.cx.store_time(true);
+                if accepted.stamp > record.ts && self.cx.stamps.are_stored() {
+                    self.cx.emit_history(history::Output::Stamp(accepted.stamp));
+                }
                 self.cx.out.emit(Output::Store {
                     channel,
                     record,

@@ -36,21 +36,14 @@ impl Node {
 
     /// Passes an accepted entry to the feeds and the silence alarm of its channel.
     #[inline(never)]
-    pub(super) fn observe(&mut self, group: GroupId, record: &Record) {
+    pub(super) fn observe(&mut self, group: GroupId, record: &Record, stamp: u64) {
         let channel = self.cx.channels.get(group);
         // Z2.1
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
-        if let Some(channel) = channel {
-            self.sessions.note_arrival_in_feeds(
-                &channel.name,
-                record.ts,
-                record.origin != self.cx.node_id,
-            );
-        }
-        send_to_feeds(&mut self.cx, group, record.ts, |name| {
-            feed::entry(name, record)
+        send_to_feeds(&mut self.cx, group, record.ts, |stamps, name| {
+            feed::entry(stamps, name, record, stamp)
         });
         self.note_message(group, record.ts);
     }

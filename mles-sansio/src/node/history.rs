@@ -1,5 +1,6 @@
 //! History of all channels: restored from a store, evicted over budget (spec: M3, L3).
 
+use alloc::string::String;
 use core::time::Duration;
 
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
@@ -58,8 +59,30 @@ impl Node {
         self.cx.channels.get(at.group)?.history.who(at.order)
     }
 
+    /// The [stamp](crate::history::Output::Stamp) of an entry in the history. For any other entry, this is its date.
+    #[must_use]
+    pub fn stamp(&self, channel: &str, entry: &Entry) -> u64 {
+        let channel = self.cx.channels.by_name(channel);
+        channel
+            .and_then(|channel| channel.history.stamp(entry.order()))
+            .unwrap_or(entry.ts)
+    }
+
+    /// What a store keeps for [`StoredStamps`](crate::history::StoredStamps). `None` unless the runtime stores stamps.
+    #[must_use]
+    pub fn stamps(&self) -> Option<String> {
+        let stamps = &self.cx.stamps;
+        stamps.are_stored().then(|| stamps.state(&self.cx.channels))
+    }
+
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record, noticed: Noticed) {
+    pub(super) fn restore_entry(
+        &mut self,
+        channel: &Name,
+        mut entry: Record,
+        stamp: u64,
+        noticed: Noticed,
+    ) {
         let now = self.cx.now;
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
@@ -120,10 +143,20 @@ impl Node {
             if is_deleted {
                 return None;
             }
+            let stamp = stamp.max(entry.ts);
+            self.cx.stamps.raise(stamp);
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
             Some((
                 for_links,
-                channel.store(entry, Arrival { who: None, noticed }, config),
+                channel.store(
+                    entry,
+                    Arrival {
+                        who: None,
+                        stamp,
+                        noticed,
+                    },
+                    config,
+                ),
             ))
         });
         if let Some(calendar) = &mut self.cx.calendar {

@@ -146,12 +146,15 @@ impl Node {
             self.cx.out.stats.messages += 1;
             self.cx.out.stats.message_bytes += frame.payload.len() as u64;
             let (ts, origin, seq) = self.accept_published(name, &sender, frame, upload);
+            let id = EntryId::new(origin, seq);
+            let cursor = self.cx.stamps.cursor(name, id, ts, self.cx.stamps.head());
             self.enforce_budget(self.cx.now);
             let channel = self.cx.channels.by_name(name);
             let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
             Ok(Published {
-                id: EntryId::new(origin, seq),
+                id,
                 ts,
+                cursor,
                 is_kept,
                 sender,
             })
@@ -185,7 +188,8 @@ impl Node {
         };
         let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
-            let accepted = channel.accept_own(now, cx.node_id, message, &cx.config)?;
+            let accepted =
+                channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)?;
             // Feeds get the message even if the history does not admit it.
             let is_held = accepted.is_observed && channel.history.is_empty();
             channel.holds += u32::from(is_held);

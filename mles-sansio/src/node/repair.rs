@@ -41,6 +41,13 @@ impl Node {
                 .links
                 .offer_repaired(&self.cx, link, &copies.channel);
         }
+        // The node may end before it learns what the archive has stored.
+        let records = copies.supply.messages.iter().map(|message| &message.record);
+        let lacking = records.filter(|record| !self.holds(&copies.channel, record));
+        if let Some(ts) = lacking.map(|record| record.ts).max() {
+            self.cx.stamps.reserve(copies.supply.messages.len() as u64);
+            self.cx.stamps.doubt(&copies.channel, ts);
+        }
         self.cx.emit_history(Output::Copy(copies));
     }
 
@@ -49,6 +56,9 @@ impl Node {
             return;
         };
         if let Some(merge @ Merge { channel, .. }) = merge.filter(|merge| !merge.is_empty()) {
+            for (_, end) in &merge.holes {
+                self.cx.stamps.doubt(channel, end.ts);
+            }
             for of_origin in merge
                 .messages
                 .chunk_by(|one, other| one.record.origin == other.record.origin)
@@ -88,6 +98,7 @@ impl Node {
     /// For the window, a message that only the archive has got is a loss (V9.8).
     fn note_copy(&mut self, link: ConnId, merge: &Merge, record: &Record) {
         let (name, copy) = (&merge.channel, Position::of(record));
+        self.cx.stamps.doubt(name, copy.ts); // Z3.6
         // The copies that are still to come belong to the same loss, so that members get one notice.
         let holes = merge
             .holes

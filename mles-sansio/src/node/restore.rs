@@ -6,6 +6,7 @@ use super::Node;
 use crate::api::{ConnId, GroupId, Name, Record};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::history::Loss;
+use crate::session::report_gap_to_feeds;
 use crate::wire::header::announces;
 
 impl Node {
@@ -13,27 +14,46 @@ impl Node {
     pub(super) fn restore_loss(&mut self, loss: &Loss, from: Option<ConnId>) {
         let mark = Mark::of(loss, Noticed::Earlier);
         let noticed = self.noticed_in_store(&loss.channel);
+        let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
+        self.cx.stamps.raise(mark.stamp);
         let Some(group) = self.cx.channels.id(&loss.channel) else {
-            return self
+            if !self
                 .cx
                 .channels
-                .restore_forgotten(&loss.channel, mark, noticed);
+                .forgotten
+                .inheritance(&loss.channel)
+                .iter()
+                .any(reaches)
+            {
+                self.note_change(&loss.channel, loss.ts);
+                report_gap_to_feeds(&mut self.cx, &loss.channel, loss.ts);
+            }
+            return self.cx.channels.forgotten.add(&loss.channel, mark, true);
         };
         let is_new = self.cx.channels.update(group, |channel| {
-            let is_known = channel
-                .history
-                .losses
-                .iter()
-                .any(|known| known.origin == mark.origin && known.seq >= mark.seq);
+            let losses = &mut channel.history.losses;
+            let is_known = losses.iter().any(reaches);
             if !is_known {
-                channel.history.record_loss(Mark { noticed, ..mark });
+                losses.record_new(Mark { noticed, ..mark });
             }
-            channel.history.losses.record(mark);
+            losses.record(mark);
             !is_known
         });
         if is_new == Some(true) {
+            self.note_change(&loss.channel, loss.ts);
             self.report_restored_loss(group, mark, from);
         }
+    }
+
+    /// The store supplies news of a channel. Before the start, no reader can have passed their place (Z3.6).
+    fn note_change(&mut self, channel: &Name, ts: u64) {
+        if self.has_started() {
+            self.cx.stamps.doubt(channel, ts);
+        }
+    }
+
+    fn has_started(&self) -> bool {
+        self.cx.has_accepted_any || self.cx.stamps.are_stored()
     }
 
     /// V2.5
@@ -46,7 +66,17 @@ impl Node {
             return;
         }
         channels.forgotten.of_all_channels = Some(mark);
-        for group in Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group)) {
+        let groups = Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group));
+        self.cx.stamps.raise(mark.stamp);
+        self.cx.stamps.doubted = self
+            .cx
+            .stamps
+            .doubted
+            .max(mark.stamp.min(self.cx.stamps.head()));
+        if self.has_started() {
+            self.cx.stamps.doubt_all();
+        }
+        for group in groups {
             self.cx.channels.update(group, |channel| {
                 let inherited = &mut channel.history.losses.inherited;
                 inherited.retain(|known| Some(*known) != former);
@@ -89,11 +119,15 @@ impl Node {
             true => self.noticed_in_store(name),
             false => Noticed::Earlier,
         };
-        self.restore_entry(name, record, noticed);
-        // The entry may have come from a peer first, while the other server was serving feeds.
-        if is_foreign && self.cx.has_accepted_any {
-            self.sessions.doubt_order_of_arrival(&self.cx);
+        let mut stamp = self.cx.stamps.announced.take().unwrap_or(record.ts);
+        if is_foreign && !is_known && self.has_started() {
+            if self.cx.stamps.are_stored() {
+                self.note_change(name, record.ts);
+            } else {
+                stamp = self.cx.stamps.next(record.ts, self.cx.now.unix);
+            }
         }
+        self.restore_entry(name, record, stamp, noticed);
         if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
             self.sessions.send_restored(&mut self.cx, group, &record);
         }

@@ -50,6 +50,7 @@ impl End {
                     sent,
                     who: None,
                 },
+                &mut cx.stamps,
                 &cx.config,
             )
         });

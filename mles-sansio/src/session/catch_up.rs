@@ -202,14 +202,13 @@ impl Sessions {
             let mut next = progress.clone();
             let mut mark = catch_up.plan.mark.clone();
             let room = budget.room(account).max(reserved);
-            let (frames, continues) = next.batch(cx, feed, fetched, known_losses, room, &mut mark);
+            let (frames, continues) = next.batch(cx, feed, fetched, room, &mut mark);
             let bytes = size_of_frames(&frames);
             if !fits(bytes.saturating_sub(NOTICES_MAX)) {
                 return self.wait_for_room(conn, catch_up, bytes);
             }
             *progress = next;
             catch_up.plan.mark = mark;
-            self.feeds.merged = self.feeds.merged.max(progress.seen);
             match continues {
                 true => self.send_and_continue(cx, conn, catch_up, frames),
                 false => self.finish_feed_replay(cx, conn, frames),
@@ -423,10 +422,9 @@ impl CatchUps {
 
 impl Session {
     /// The next request of a catch-up, and the losses of the window that the client lacks.
-    fn next_fetch(&mut self, cx: &Context, conn: ConnId) -> Option<(Fetch, Vec<EntryId>)> {
-        if let (Some(feed), DeliveryState::CatchingUp(catch_up)) = (&self.feed, &mut self.delivery)
-        {
-            return Some(catch_up.feed.as_mut()?.fetch(cx, conn, feed));
+    fn next_fetch(&self, cx: &Context, conn: ConnId) -> Option<(Fetch, Vec<EntryId>)> {
+        if let (Some(feed), DeliveryState::CatchingUp(catch_up)) = (&self.feed, &self.delivery) {
+            return Some((catch_up.feed.as_ref()?.fetch(cx, conn, feed), Vec::new()));
         }
         let (catch_up, channel) = (self.catch_up()?, cx.channels.get(self.group)?);
         let (plan, first) = (&catch_up.plan, catch_up.outlook);
@@ -451,6 +449,7 @@ impl Session {
                 .filter(|_| first.is_some())
                 .collect(),
             is_first: first.is_some(),
+            overtaken: first.and_then(|outlook| outlook.overtaken),
             unknown_id: first.and_then(|outlook| outlook.unknown_id),
         };
         Some((fetch, losses))

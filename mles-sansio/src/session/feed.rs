@@ -11,10 +11,10 @@ use crate::access::{Denial, Refusal, Rules};
 use crate::api::{
     Closing, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
 };
-use crate::channel::Place;
 use crate::context::Context;
 use crate::feed::{self, List, NamesState, Scope};
-use crate::history::IdRange;
+use crate::history::stamps::Stamps;
+use crate::history::{GAP_NOTICE, IdRange};
 use crate::wire::auth::{self, Auth};
 
 /// Limit on the scopes with a prefix, each of which is compared with every new channel (Z1.5).
@@ -51,8 +51,6 @@ pub(super) struct Feeds {
     waiting: BTreeSet<ConnId>,
     /// The feeds that read the archive, and so get no broadcasts yet.
     pub(super) catching_up: BTreeSet<ConnId>,
-    /// Feeds may have received the messages up to this place in another order than that of their arrival.
-    pub(super) merged: Option<Place>,
     /// When each group last got a gap notice for a restored message (V2.6).
     pub(super) told_of_restore: BTreeMap<GroupId, Instant>,
     /// The replays with their sizes in bytes, oldest first. Some may have ended.
@@ -299,11 +297,6 @@ impl Sessions {
         self.feeds.leave(cx, &feed.scope).map(Effect::Released)
     }
 
-    /// Feeds may have received the latest message earlier, from the server that has stored it.
-    pub(crate) fn doubt_order_of_arrival(&mut self, cx: &Context) {
-        self.feeds.merged = Some(Place::Accepted(cx.channels.clock));
-    }
-
     pub(super) fn feed(&self, conn: ConnId) -> Option<&Feed> {
         self.session(conn)?.feed.as_deref()
     }
@@ -320,14 +313,14 @@ pub(crate) fn send_to_feeds(
     cx: &mut Context,
     group: GroupId,
     ts: u64,
-    compose: impl Fn(&str) -> Frame,
+    compose: impl Fn(&Stamps, &str) -> Frame,
 ) {
     let Some(channel) = cx.channels.get(group) else {
         return;
     };
     let mut frame = None;
     for group in channel.feeds(ts) {
-        let frame = frame.get_or_insert_with(|| compose(&channel.name));
+        let frame = frame.get_or_insert_with(|| compose(&cx.stamps, &channel.name));
         let (except, frames) = (None, frame.clone().into());
         cx.out.emit(Output::Broadcast {
             group,
@@ -339,8 +332,17 @@ pub(crate) fn send_to_feeds(
 
 /// The channel need not exist: the node forgets it together with its last message.
 pub(crate) fn report_deletion_to_feeds(cx: &mut Context, channel: &str, range: IdRange) {
-    for group in cx.channels.feeds_of(channel) {
-        let (except, frames) = (None, feed::deletion(channel, range).into());
+    send_by_name(cx, channel, u64::MAX, &feed::deletion(channel, range));
+}
+
+/// Messages up to this time will never arrive (Z2.4).
+pub(crate) fn report_gap_to_feeds(cx: &mut Context, channel: &str, ts: u64) {
+    send_by_name(cx, channel, ts, &Frame::text(GAP_NOTICE));
+}
+
+fn send_by_name(cx: &mut Context, channel: &str, ts: u64, frame: &Frame) {
+    for group in cx.channels.feeds_of(channel, ts) {
+        let (except, frames) = (None, frame.clone().into());
         cx.out.emit(Output::Broadcast {
             group,
             except,

@@ -1,141 +1,28 @@
 //! The replay of a feed, and its gaps (spec: Z2.3, Z3).
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::feed::Feed;
 use super::feed_catch_up::FeedProgress;
+use super::feed_position::{confirmed, locate};
 use super::plan::{Outlook, Plan};
 use super::{DeliveryState, Sessions};
 use crate::api::{ConnId, Frame, LagCause, Output, Record, Timer};
-use crate::channel::forgotten::LostMessages;
-use crate::channel::{Channel, Place};
+use crate::channel::Channel;
 use crate::context::Context;
-use crate::feed::{self, Cursor, NamesState, REPLAY_MAX};
+use crate::feed::{self, Cursor, NamesState, REPLAY_MAX, Start};
 use crate::wire::header::Extensions;
 
 /// A message of a matching channel.
 #[derive(Clone, Copy)]
 struct Candidate<'a> {
-    place: Place,
+    stamp: u64,
     channel: &'a str,
     record: &'a Record,
 }
 
 /// A matching channel, and the time before which its messages are hidden or expired (V4.2, V4.5).
 pub(super) type Source<'a> = (&'a Channel, u64);
-
-/// Where a replay begins.
-#[derive(Clone, Copy)]
-enum Start {
-    /// The feed has no cursor.
-    Anywhere,
-    /// After the message of this cursor.
-    After(Cursor, Place),
-    /// At the time of a cursor whose message the node lacks.
-    AtTime(Cursor),
-}
-
-impl Start {
-    /// `may_be_repeated` says whether a peer may have supplied a channel's message of a time again. Its place is then
-    /// after messages that are newer.
-    fn find(
-        cursor: Option<Cursor>,
-        sources: &[Source<'_>],
-        may_be_repeated: impl Fn(&str, u64) -> bool,
-    ) -> Self {
-        let Some(cursor) = cursor else {
-            return Self::Anywhere;
-        };
-        let place_in = |(channel, _): &Source<'_>| {
-            let newest = channel.history.newest_messages();
-            let mut later = newest.take_while(|(_, it)| it.ts >= cursor.ts());
-            let found = later.find(|(_, it)| cursor.is_of(&channel.name, it.id(), it.ts));
-            let (place, _) = found?;
-            let is_restored = matches!(place, Place::Restored(..));
-            (is_restored || !may_be_repeated(&channel.name, cursor.ts())).then_some(place)
-        };
-        // If two messages have the same cursor, the earlier one loses nothing.
-        let place = sources.iter().filter_map(place_in).min();
-        place.map_or(Self::AtTime(cursor), |place| Self::After(cursor, place))
-    }
-
-    /// A replay from the archive is in the order of time. It has sent messages up to the place `merged`, so such a cursor
-    /// does not prove that the feed has every message that arrived earlier.
-    fn or_by_time(self, sources: &[Source<'_>], merged: Option<Place>) -> Self {
-        let Self::After(cursor, start) = self else {
-            return self;
-        };
-        let is_overtaken = |(channel, _): &Source<'_>| {
-            let mut later = channel
-                .history
-                .newest_messages()
-                .take_while(|(_, record)| record.ts >= cursor.ts());
-            later.any(|(place, _)| place < start)
-                || channel
-                    .history
-                    .losses
-                    .iter()
-                    .any(|mark| mark.ts >= cursor.ts())
-        };
-        if Some(start) <= merged && sources.iter().any(is_overtaken) {
-            Self::AtTime(cursor)
-        } else {
-            self
-        }
-    }
-
-    fn includes(self, place: Place, ts: u64) -> bool {
-        match self {
-            Self::Anywhere => true,
-            Self::After(_, start) => place > start,    // Z3.1
-            Self::AtTime(cursor) => ts >= cursor.ts(), // Z3.1
-        }
-    }
-
-    /// Whether a channel has lost a message that the replay would contain.
-    fn has_lost(self, (channel, from): Source<'_>, hidden_before: u64) -> bool {
-        let history = &channel.history;
-        let mut losses = history
-            .losses
-            .iter()
-            .filter(|mark| mark.ts >= hidden_before)
-            .peekable();
-        let mut expired = history
-            .newest_messages()
-            .filter(|(_, record)| (hidden_before..from).contains(&record.ts));
-        match self {
-            Self::After(..) | Self::AtTime(_)
-                if hidden_before < from
-                    && expired.any(|(place, record)| self.includes(place, record.ts)) =>
-            {
-                true
-            }
-            _ if losses.peek().is_none() => false,
-            Self::Anywhere => {
-                let newest = history.newest_messages().next().map(|(_, it)| it.ts);
-                history
-                    .losses
-                    .own()
-                    .any(|mark| mark.ts >= from && Some(mark.ts) > newest)
-            }
-            Self::After(_, place @ Place::Accepted(_)) => history.latest_loss() > place,
-            Self::After(cursor, Place::Restored(..)) | Self::AtTime(cursor) => losses
-                .any(|it| it.ts >= cursor.ts() && !cursor.is_of(&channel.name, it.id(), it.ts)),
-        }
-    }
-
-    /// The same for a channel that the node has forgotten.
-    fn misses(self, lost: &LostMessages) -> bool {
-        match self {
-            Self::Anywhere => false,
-            Self::After(_, place @ Place::Accepted(_)) => lost.place > place,
-            Self::After(cursor, Place::Restored(..)) | Self::AtTime(cursor) => {
-                lost.ts > cursor.ts()
-            }
-        }
-    }
-}
 
 struct Replay {
     /// The confirmation and the messages.
@@ -172,34 +59,26 @@ impl Feed {
                 .any(|name| cx.is_archived_for_feeds(name))
     }
 
-    fn replay(
-        &self,
-        cx: &Context,
-        cursor: Option<Cursor>,
-        last: u64,
-        merged: Option<Place>,
-    ) -> Replay {
+    fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
         let sources = self.sources(cx);
-        // V8.5: the date of the cursor's message has been corrected.
-        let is_misdated = cursor.is_some_and(|cursor| cx.is_in_future(cursor.ts()));
-        let is_usable = |cursor: &Cursor| !is_misdated || *cursor == Cursor::at_time(cursor.ts());
-        let may_be_repeated = |name: &str, ts| {
-            ts < cx.wall_clock.started + cx.peer_lead || cx.channels.forgotten.may_contain(name, ts)
-        };
-        let start = Start::find(cursor.filter(is_usable), &sources, may_be_repeated)
-            .or_by_time(&sources, merged);
+        let (start, is_unplaced) =
+            cursor.map_or((None, false), |cursor| locate(cx, cursor, &sources));
+        let mut remaining = start.clone().unwrap_or_default();
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
-        // Messages from before this run resume by their time, so the confirmation names the latest of them.
-        let rank =
-            |message: &Candidate<'_>| (message.record.ts.min(cx.wall_clock.started), message.place);
+        // Without stored stamps, messages from before this run resume by their date.
+        let started = if cx.stamps.are_stored() {
+            0
+        } else {
+            cx.wall_clock.started
+        };
+        let rank = |message: &Candidate<'_>| (message.record.ts.min(started), message.stamp);
         for (channel, from) in &sources {
-            let first = selected.len();
             let visible = channel.history.newest_messages();
             let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
-            for (count, (place, record)) in (0..).zip(visible) {
+            for (count, (stamp, record)) in (0..).zip(visible) {
                 let channel = &*channel.name;
                 let it = Candidate {
-                    place,
+                    stamp,
                     channel,
                     record,
                 };
@@ -209,139 +88,93 @@ impl Feed {
                     .or(Some(it));
                 // A message that has arrived while the feed waited is not part of the history.
                 let is_wanted = count < last || record.ts > self.opened && self.has_waited; // Z2.3
-                let is_known = cursor
-                    .is_some_and(|cursor| cursor.is_of(channel, record.id(), record.ts))
-                    && matches!(start, Start::AtTime(_));
-                if is_wanted && !is_known && start.includes(place, record.ts) {
+                if is_wanted && stamp >= remaining.from {
                     selected.push(it);
                 }
             }
-            place_refilled(&mut selected[first..]);
         }
+        selected.reverse();
+        selected.retain(|it| remaining.takes(it.channel, it.record.id(), it.record.ts, it.stamp));
+        let passed = start
+            .as_ref()
+            .filter(|start| !start.is_date)
+            .map_or(0, Start::passed);
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
-        let has_lost = last > 0 && self.has_lost(cx, start, &sources, |_| true);
-        let is_incomplete = self.names != NamesState::Complete || is_misdated; // Z5.6
-        let has_gap = is_cut || is_incomplete || has_lost; // Z3.2
-        let resumed = match start {
-            Start::AtTime(cursor) => (!is_misdated).then_some((cursor, None)),
-            Start::After(cursor, place) => (is_cut || has_lost || may_have_expired(cx, cursor))
-                .then_some((cursor, Some(place))),
-            Start::Anywhere => None,
-        };
-        // Z3.4
-        if let Some((cursor, place)) =
-            resumed.filter(|_| last >= REPLAY_MAX as u64 && self.may_read_archive(cx))
-        {
-            let has_gap = is_incomplete
-                || self.has_lost(cx, start, &sources, |name| !cx.is_archived_for_feeds(name));
-            return Replay {
-                frames: Vec::new(),
-                work,
-                catch_up: Some(FeedProgress::new(cursor, place, has_gap)),
-            };
+        let mut has_gap = self.names != NamesState::Complete; // Z5.6
+        if let Some((cursor, start)) = cursor.zip(start).filter(|_| last > 0) {
+            // A feed that starts at a time has passed nothing yet.
+            let changed = self.latest_change(cx, &start);
+            has_gap |= is_unplaced || !cursor.is_time() && changed > start.passed(); // Z3.6
+            let has_lost = self.latest_loss(cx, &start, &sources, |_| true).is_some(); // Z3.2
+            // The windows know of all messages since the start of this run.
+            let is_earlier = start.is_date || start.from < cx.stamps.first().max(started);
+            let needs_archive = is_cut || has_lost || is_earlier || has_gap;
+            // Z3.4
+            if needs_archive && last >= REPLAY_MAX as u64 && self.may_read_archive(cx) {
+                return Replay {
+                    frames: Vec::new(),
+                    work,
+                    catch_up: Some(FeedProgress::new(cx, cursor, start, has_gap)),
+                };
+            }
+            has_gap |= has_lost;
+        } else if last > 0 {
+            has_gap |= is_unplaced || self.lacks_latest(cx, &sources); // Z3.2
         }
-        let cursor_of = |it: Candidate<'_>| Cursor::of(it.channel, it.record.id(), it.record.ts);
-        let cursor = newest
-            .map(cursor_of)
-            .or(cursor.filter(|_| !has_gap))
-            .unwrap_or(Cursor::at_time(cx.now.unix));
-        let messages = selected.iter().map(|it| feed::entry(it.channel, it.record));
-        let frames = [feed::confirmation(
-            past_unknown_loss(cx, cursor, has_gap),
-            has_gap,
-        )]
-        .into_iter();
-        let frames = frames.chain(messages).collect();
+        has_gap |= is_cut; // Z3.2
+        let newest = newest.map(
+            |Candidate {
+                 stamp,
+                 channel,
+                 record,
+             }| {
+                (
+                    stamp,
+                    cx.stamps.cursor(channel, record.id(), record.ts, stamp),
+                )
+            },
+        );
+        let unchanged = cursor.filter(|_| newest.is_none() && !has_gap);
+        let cursor = unchanged.unwrap_or_else(|| {
+            confirmed(cx, newest, self.end_of_notices(cx, &sources).max(passed))
+        });
+        let messages = selected
+            .iter()
+            .map(|it| feed::entry(&cx.stamps, it.channel, it.record, it.stamp));
+        let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         Replay {
-            frames,
+            frames: frames.chain(messages).collect(),
             work,
             catch_up: None,
         }
     }
 
-    /// Whether one of the channels that `counts` has lost a message that the replay would contain.
-    fn has_lost(
-        &self,
-        cx: &Context,
-        start: Start,
-        sources: &[Source<'_>],
-        counts: impl Fn(&str) -> bool,
-    ) -> bool {
+    /// Whether a channel has lost its latest message, which is all that matters to a feed without a cursor.
+    fn lacks_latest(&self, cx: &Context, sources: &[Source<'_>]) -> bool {
         let forgotten = &cx.channels.forgotten;
-        let lacks_latest = |name: &str, lost: &LostMessages| {
-            let is_kept = cx
-                .retentions
-                .as_ref()
-                .and_then(|retentions| retentions.kept(name))
-                .is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
-            let channel = cx.channels.by_name(name);
-            let has_message = channel.is_some_and(|it| it.history.messages().next().is_some());
-            matches!(start, Start::Anywhere) && !has_message && (is_kept || !lost.has_expired)
+        let is_empty = |channel: &Channel| channel.history.messages().next().is_none();
+        let has_lost = |(channel, from): &Source<'_>| {
+            let newest = channel
+                .history
+                .newest_messages()
+                .next()
+                .map(|(_, it)| it.ts);
+            let mut losses = channel.history.losses.own();
+            losses.any(|mark| mark.ts >= *from && Some(mark.ts) > newest)
         };
-        let mut recent = forgotten
-            .recent
-            .iter()
-            .map(|channel| (&channel.name, &channel.lost))
-            .filter(|(name, lost)| {
-                let from = self.scope.hidden_before(name);
-                from.is_some_and(|from| from <= lost.ts) && counts(name)
-            });
+        let was_forgotten = forgotten.recent.iter().any(|channel| {
+            let (name, lost) = (&channel.name, &channel.lost);
+            let keep = cx.retentions.as_ref().and_then(|rules| rules.kept(name));
+            let is_kept = keep.is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
+            self.may_read(name, lost.ts)
+                && (is_kept || !lost.has_expired)
+                && cx.channels.by_name(name).is_none_or(is_empty)
+        });
         // The node no longer knows the names of these channels.
-        let may_lack_earlier = |lost: &LostMessages| {
-            let is_empty = |(it, _): &Source<'_>| it.history.messages().next().is_none();
-            let may_match = self.scope.has_prefix() || sources.iter().any(is_empty);
-            start.misses(lost) || matches!(start, Start::Anywhere) && !lost.has_expired && may_match
-        };
-        // Without a store, an earlier run has taken its messages with it.
-        let is_of_earlier_run = matches!(start, Start::AtTime(it) if it.ts() < cx.wall_clock.started && matches!(Start::find(Some(it), sources, |_, _| false), Start::AtTime(_)));
-        let is_before = |cursor: Cursor| {
-            forgotten
-                .of_all_channels
-                .is_some_and(|mark| cursor.ts() < mark.ts)
-        };
-        is_of_earlier_run && !cx.config.store_history
-            || matches!(start, Start::AtTime(cursor) | Start::After(cursor, _) if is_before(cursor))
-            || sources.iter().any(|source| {
-                counts(&source.0.name)
-                    && start.has_lost(
-                        *source,
-                        self.scope.hidden_before(&source.0.name).unwrap_or(0),
-                    )
-            })
-            || recent.any(|(name, lost)| start.misses(lost) || lacks_latest(name, lost))
-            || forgotten.earlier.as_ref().is_some_and(may_lack_earlier)
-    }
-}
-
-/// Whether an earlier run may have removed expired messages after a cursor. Earlier versions have recorded those only in the archive.
-fn may_have_expired(cx: &Context, cursor: Cursor) -> bool {
-    let mut rules = cx.retentions.iter().flat_map(|rules| rules.iter());
-    cursor.ts() < cx.wall_clock.started
-        && rules.any(|(_, keep)| cursor.ts() < keep.expired_before(cx.now.unix))
-}
-
-/// A feed without a message after the loss of V2.5 would otherwise be told of that loss again at each reconnect.
-pub(super) fn past_unknown_loss(cx: &Context, cursor: Cursor, has_gap: bool) -> Cursor {
-    match has_gap
-        && cx
-            .channels
-            .forgotten
-            .of_all_channels
-            .is_some_and(|mark| cursor.ts() < mark.ts)
-    {
-        true => Cursor::at_time(cx.now.unix),
-        false => cursor,
-    }
-}
-
-/// A refill (V4.4) can restore a message that is newer than others of its origin. It must still follow them.
-fn place_refilled(newest_first: &mut [Candidate<'_>]) {
-    let mut accepted = BTreeMap::new();
-    for Candidate { place, record, .. } in newest_first.iter_mut().rev() {
-        match *place {
-            Place::Accepted(_) => _ = accepted.insert(record.origin, *place),
-            Place::Restored(..) => *place = *accepted.get(&record.origin).unwrap_or(place),
-        }
+        let may_match = self.scope.has_prefix() || sources.iter().any(|(it, _)| is_empty(it));
+        sources.iter().any(has_lost)
+            || was_forgotten
+            || may_match && forgotten.earlier.is_some_and(|lost| !lost.has_expired)
     }
 }
 
@@ -350,10 +183,10 @@ fn place_refilled(newest_first: &mut [Candidate<'_>]) {
 fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
     let count = messages.len();
     if let Some(excess) = count.checked_sub(REPLAY_MAX).filter(|it| *it > 0) {
-        messages.select_nth_unstable_by_key(excess, |it| (it.place, it.record.order()));
+        messages.select_nth_unstable_by_key(excess, |it| (it.stamp, it.record.order()));
         messages.drain(..excess);
     }
-    messages.sort_unstable_by_key(|it| (it.place, it.record.order()));
+    messages.sort_unstable_by_key(|it| (it.stamp, it.record.order()));
     let mut bytes = 0;
     let too_much = messages.iter().rposition(|it| {
         bytes += it.record.cost() + it.channel.len() as u64;
@@ -376,7 +209,7 @@ impl Sessions {
             frames,
             work,
             catch_up,
-        } = feed.replay(cx, cursor, last, self.feeds.merged);
+        } = feed.replay(cx, cursor, last);
         if catch_up.is_some() {
             let (plan, token) = Plan::new(cx, session, 0, asked);
             if let Some(token) = token {

@@ -21,8 +21,7 @@ impl Sessions {
         for &conn in channel.flat_map(|it| it.members.values()) {
             self.note_gap_in_catch_up(conn, ts);
         }
-        send_to_feeds(cx, group, ts, |_| Frame::text(GAP_NOTICE)); // Z2.4
-        self.note_gap_in_feeds(cx, group, ts);
+        send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
@@ -50,7 +49,6 @@ impl Sessions {
                 });
             }
         }
-        self.note_gap_in_feeds(cx, group, record.ts);
         self.send_to_members(cx, group, |_, session| {
             let numbering = session
                 .numbering
@@ -71,56 +69,25 @@ impl Sessions {
         });
     }
 
-    /// Visits the feeds of a channel that are reading the archive, each with the time before which it may not read.
-    fn visit_catching_up(
-        &mut self,
-        channel: &str,
-        mut visit: impl FnMut(ConnId, &mut FeedProgress, u64),
-    ) {
-        for conn in &self.feeds.catching_up {
-            if let Some(super::Conn::Joined(session)) = self.conns.get_mut(conn)
-                && let Some(from) = session
-                    .feed
-                    .as_ref()
-                    .and_then(|feed| feed.scope.hidden_before(channel))
-                && let DeliveryState::CatchingUp(catch_up) = &mut session.delivery
-                && let Some(progress) = &mut catch_up.feed
-            {
-                visit(*conn, progress, from);
-            }
-        }
-    }
-
-    pub(crate) fn note_arrival_in_feeds(&mut self, channel: &str, ts: u64, is_from_peer: bool) {
-        self.visit_catching_up(channel, |_, progress, from| {
-            if from <= ts {
-                progress.note_arrival(ts, is_from_peer);
-            }
-        });
-    }
-
-    fn note_gap_in_feeds(&mut self, cx: &Context, group: GroupId, ts: u64) {
-        if let Some(channel) = cx.channels.get(group) {
-            self.visit_catching_up(&channel.name, |_, progress, from| {
-                progress.has_gap |= from <= ts
-            });
-        }
-    }
-
     pub(crate) fn report_deletion_in_catch_up(
-        &mut self,
+        &self,
         cx: &mut Context,
         channel: &str,
         range: IdRange,
     ) {
-        self.visit_catching_up(channel, |conn, progress, _| {
-            if progress.is_confirmed() {
-                cx.out.emit(Output::Send {
-                    conn,
-                    frames: crate::feed::deletion(channel, range).into(),
-                });
+        for &conn in &self.feeds.catching_up {
+            if let Some(feed) = self.feed(conn)
+                && feed.scope.hidden_before(channel).is_some()
+                && let Some(catch_up) = self.session(conn).and_then(Session::catch_up)
+                && catch_up
+                    .feed
+                    .as_ref()
+                    .is_some_and(FeedProgress::is_confirmed)
+            {
+                let frames = crate::feed::deletion(channel, range).into();
+                cx.out.emit(Output::Send { conn, frames });
             }
-        });
+        }
     }
 
     /// Moves the starts of sessions that have joined while the clock was wrong to the time before the error.

@@ -4,10 +4,10 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::Session;
 use super::device::Device;
 use super::receipts::EndedSenders;
 use super::reports::Reports;
+use super::{Overtaken, Session};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
 use crate::channel::{Channel, Comparison, Form};
@@ -53,6 +53,8 @@ pub(super) struct Outlook {
     pub(super) unknown_id: Option<EntryId>,
     /// Later losses concern the client (V2.4).
     pub(super) wants_from: u64,
+    /// Present if a watcher resumes after an id.
+    pub(super) overtaken: Option<Overtaken>,
 }
 
 impl Plan {
@@ -269,9 +271,17 @@ impl Plan {
         };
         let is_resuming = !window.has_start && self.since.is_some();
         let may_read = session.rights().may_read();
+        let resumed = self
+            .since
+            .as_ref()
+            .filter(|_| session.is_watcher && cx.stamps.are_stored());
+        let overtaken = resumed
+            .map(|since| Overtaken::of(cx, channel, since, self.floor, session.hidden_before()));
+        let is_overtaken = overtaken.is_some_and(|it| it.latest > it.passed); // V6.6
         let outlook = Outlook {
             start,
-            has_gap: may_read && self.last() != Some(0) && window.has_gap(),
+            overtaken,
+            has_gap: may_read && self.last() != Some(0) && (window.has_gap() || is_overtaken),
             needs_archive: may_read && needs_archive,
             unknown_id: window.unknown_id(),
             wants_from: if is_resuming {

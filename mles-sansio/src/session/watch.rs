@@ -75,3 +75,70 @@ pub(super) fn replay_start(
         .chain(too_old)
         .max() // Q4.2
 }
+
+/// The date and the stamp of the message after which a watcher resumes. Both are too low if the window has no trace of
+/// that message. `floor` is the start of the replay.
+fn place_of(cx: &Context, channel: &Channel, since: &Since, floor: u64) -> (u64, u64) {
+    let last = replay_start(cx, channel, u64::MAX, Some(since));
+    let date = last.map_or(floor, |(ts, ..)| ts.max(floor));
+    let covered = arrivals(channel).filter(|(id, ..)| since.covers(*id));
+    (
+        date,
+        covered.fold(date, |latest, (.., stamp)| latest.max(stamp)),
+    )
+}
+
+/// The id, the date and the stamp of each message and loss of a window.
+fn arrivals(channel: &Channel) -> impl Iterator<Item = (EntryId, u64, u64)> {
+    let held = channel
+        .history
+        .newest_messages()
+        .map(|(stamp, record)| (record.id(), record.ts, stamp));
+    held.chain(
+        channel
+            .history
+            .losses
+            .iter()
+            .map(|mark| (mark.id(), mark.ts, mark.stamp)),
+    )
+}
+
+/// What the replay of a watcher leaves out by its date, although it may have arrived after the watcher's id (V6.6).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Overtaken {
+    /// The stamp of the watcher's id, or a lower one. The archive may know it better.
+    pub(crate) passed: u64,
+    /// The highest stamp among such messages, as far as the node knows them.
+    pub(crate) latest: u64,
+    pub(crate) hidden_before: u64,
+}
+
+impl Overtaken {
+    pub(super) fn of(
+        cx: &Context,
+        channel: &Channel,
+        since: &Since,
+        floor: u64,
+        hidden_before: u64,
+    ) -> Self {
+        let (date, passed) = place_of(cx, channel, since, floor);
+        let older = arrivals(channel)
+            .filter(|(id, ts, _)| (hidden_before..=date).contains(ts) && !since.covers(*id));
+        let change = cx
+            .stamps
+            .changes
+            .get(&channel.name)
+            .filter(|change| change.ts >= hidden_before);
+        // Without peers, the id itself shows what a fault has cost (V2.3).
+        let doubted = cx.config.peering.takes_peers().then_some(cx.stamps.doubted);
+        let stamps = older
+            .map(|(.., stamp)| stamp)
+            .chain(change.map(|change| change.stamp))
+            .chain(doubted);
+        Self {
+            passed,
+            latest: stamps.max().unwrap_or(0),
+            hidden_before,
+        }
+    }
+}

@@ -19,6 +19,7 @@ mod restoring;
 mod retention;
 mod rule_changes;
 mod slowdown;
+mod stamps;
 mod start;
 mod store;
 

@@ -16,6 +16,7 @@ mod gaps;
 mod location;
 mod log;
 mod payloads;
+mod positions;
 mod recovery;
 mod replicas;
 mod restores;

@@ -22,7 +22,7 @@ use crate::history::backlog::{Missed, Turn};
 use crate::history::checksum;
 use crate::history::config::ArchiveSettings;
 use crate::history::database::purge::{Purge, Step};
-use crate::history::database::{Trouble, dates};
+use crate::history::database::{Trouble, dates, stamps};
 use crate::history::queue::{Changes, Stored};
 
 mod adopt;
@@ -69,6 +69,8 @@ pub(crate) struct Omissions {
     pub(crate) refused: Vec<Deletion>,
     /// Whether a payload was left out for lack of space.
     pub(crate) lacks_payload: bool,
+    /// Whether losses of the window's table have become holes.
+    pub(crate) has_adopted_holes: bool,
     /// The channels that have got such payloads from the window's table after all.
     pub(crate) restored: BTreeSet<Name>,
 }
@@ -85,7 +87,10 @@ pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
     }
     connection.execute_batch(senders::TABLE)?;
     checksum::add_column(connection, "archived")?;
-    payload_file::add_column(connection)
+    payload_file::add_column(connection)?;
+    stamps::add_column(connection, "archived")?;
+    stamps::add_column(connection, "kept")?;
+    Ok(connection.execute_batch(stamps::INDEX)?)
 }
 
 impl Archive {
@@ -112,6 +117,8 @@ impl Archive {
         create_tables(connection)?;
         tombstones::adopt_log(connection, &settings.retentions)?;
         archive.files.settle(connection)?;
+        let count_holes = || super::database::number(connection, "SELECT count(*) FROM hole").ok();
+        let holes = count_holes();
         archive.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
             tables.execute(created, [tables.now as i64])?;
@@ -122,6 +129,7 @@ impl Archive {
             adopt::adopt(tables, true)?;
             adopt::forget_deferred(tables)
         })?;
+        archive.omissions.has_adopted_holes = count_holes() > holes;
         connection.execute_batch("COMMIT")?;
         archive.files.settle(connection)?;
         Ok(Some(archive))

@@ -31,6 +31,7 @@ mod copies;
 pub(crate) mod dates;
 pub(crate) mod deletions;
 pub(crate) mod purge;
+pub(crate) mod stamps;
 mod trim;
 pub(crate) mod vacuum;
 pub(crate) mod watches;
@@ -126,6 +127,8 @@ pub(crate) struct Database {
     pub(crate) limit: u64,
     /// The approximate size of the window's table, if the file has an archive.
     window_bytes: u64,
+    /// The node's stamps at its start, until the first commit has stored them.
+    pub(crate) unstored_stamps: Option<String>,
     hasher: RandomState,
     machine: Machine,
 }
@@ -203,6 +206,7 @@ impl Database {
             dropped: Vec::new(),
             limit: u64::MAX,
             window_bytes: 0,
+            unstored_stamps: None,
             hasher: RandomState::new(),
         })
     }
@@ -307,6 +311,7 @@ impl Database {
                     ValueRef::Integer(self.last_id),
                     ValueRef::Integer(entry.ts as i64),
                     stored.who.as_deref().into(),
+                    stamps::value(stored),
                 ];
                 values[6] = ValueRef::Integer(checksum::of(&values[..6]));
                 bind_row(&mut insert, row, &values)?;
@@ -362,8 +367,12 @@ impl Database {
         Ok(id)
     }
 
-    pub(crate) fn commit(&self) -> Result<(), Trouble> {
+    pub(crate) fn commit(&mut self) -> Result<(), Trouble> {
+        if let Some(state) = &self.unstored_stamps {
+            self.record_stamps(state, false)?;
+        }
         self.connection.prepare_cached("COMMIT")?.execute([])?;
+        self.unstored_stamps = None;
         Ok(())
     }
 
@@ -390,6 +399,8 @@ pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
         }
     }
     checksum::add_column(connection, "entry")?;
+    stamps::add_column(connection, "entry")?;
+    connection.execute_batch(stamps::TABLE)?;
     deletions::add_tables(connection)
 }
 
@@ -412,9 +423,9 @@ pub(crate) fn bind_row(
 }
 
 fn insert_statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR ROLLBACK INTO entry (channel, origin, seq, uid, sent, payload, checksum, id, ts, who) VALUES {values}"
+        "INSERT OR ROLLBACK INTO entry (channel, origin, seq, uid, sent, payload, checksum, id, ts, who, stamp) VALUES {values}"
     )
 }
 

@@ -37,6 +37,8 @@ pub(crate) struct Queue {
     has_ended: AtomicBool,
     /// Whether the window's table contains messages that the archive will get later.
     has_deferred: AtomicBool,
+    /// The node's stamps after its shutdown.
+    pub(crate) last_stamps: Mutex<Option<String>>,
     pub(crate) inbox: Inbox,
     pub(crate) machine: Machine,
 }
@@ -220,6 +222,7 @@ impl Queue {
                 channel: channel.clone(),
                 record: record.clone(),
                 who: node.who(at).cloned(),
+                stamp: node.stamp(channel, record),
             });
             *last_listed = Some(at);
         }

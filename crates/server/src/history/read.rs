@@ -16,7 +16,7 @@ use rusqlite::{Connection, OpenFlags, OptionalExtension, Row};
 use crate::history::archive::senders;
 use crate::history::checksum;
 use crate::history::database::{
-    BUSY_TIMEOUT, Trouble, dates, deletions, has_column, has_tables, watches,
+    BUSY_TIMEOUT, Trouble, dates, deletions, has_column, has_tables, stamps, watches,
 };
 use crate::history::location::{log_of, target};
 use crate::history::queue::Stored;
@@ -118,6 +118,7 @@ pub(crate) fn read(
     senders::read(connection, restore)?;
     watches::read(connection, restore)?;
     restore(dates::read(connection)?);
+    restore(history::Input::RestoreStamps(stamps::read(connection)?.into()).into());
     deletions
 }
 
@@ -188,12 +189,17 @@ fn read_entries(
         "NULL"
     };
     let checksum = checksum::column(connection, "entry")?;
+    let stamp = stamps::column(connection, "entry")?;
     let mut result = Ok(());
     let mut visit = |row: &Row<'_>| -> rusqlite::Result<()> {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
         if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids))
             && is_intact(row)?
+            && let Some(stamp) = stamps::parse(row.get_ref(8)?, entry.ts)
         {
+            if stamp > entry.ts {
+                restore(history::Input::Stamp(stamp).into());
+            }
             let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
             let (channel, record) = (channel.clone(), Record { entry, sent });
             restore(Input::Restore { channel, record });
@@ -204,7 +210,7 @@ fn read_entries(
     };
     let select = |clause: &str| {
         connection.prepare(&format!(
-            "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum} FROM entry {clause}"
+            "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum}, {stamp} FROM entry {clause}"
         ))
     };
     match order {
@@ -246,8 +252,9 @@ pub(crate) fn stored(
     uids: &mut HashSet<Name>,
 ) -> Result<Option<Stored>, Trouble> {
     let checksum = checksum::column(connection, "entry")?;
+    let stamp = stamps::column(connection, "entry")?;
     let select = format!(
-        "SELECT channel, origin, seq, ts, uid, payload, sent, {checksum}, who FROM entry WHERE id = ?"
+        "SELECT channel, origin, seq, ts, uid, payload, sent, {checksum}, who, {stamp} FROM entry WHERE id = ?"
     );
     let mut select = connection.prepare_cached(&select)?;
     let mut found = select.query_and_then([id], |row| {
@@ -256,7 +263,9 @@ pub(crate) fn stored(
         }
         let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
         let (sent, who) = (text(6)?.and_then(Sent::parse), text(8)?.map(Name::from));
+        let stamp = row.get_ref(9)?;
         Ok(entry(row, uids).map(|entry| Stored {
+            stamp: stamps::parse(stamp, entry.ts).unwrap_or(entry.ts),
             channel: channel.clone(),
             record: Record { entry, sent },
             who,

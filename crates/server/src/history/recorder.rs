@@ -9,6 +9,7 @@ use crate::Node;
 use crate::history::platform::Machine;
 use crate::inbox::Inbox;
 use crate::program::startup::Startup;
+use mles_common::io::thread::lock;
 use mles_sansio::history::{
     Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
 };
@@ -32,6 +33,8 @@ pub struct Recorder {
     machine: Machine,
     /// The log mentions no further hole before this time.
     quiet_until: Option<Instant>,
+    /// The stamp of the next entry, if that entry is late.
+    pub(crate) next_stamp: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -173,6 +176,7 @@ impl Recorder {
             return;
         };
         let stored = Stored {
+            stamp: self.next_stamp.take().unwrap_or(record.ts),
             channel,
             record,
             who,
@@ -377,8 +381,9 @@ impl Recorder {
 
     /// Makes the writer complete and close the file, without waiting for it. Call it when the node has handled
     /// `Event::Shutdown`: the node accepts no more messages, and the file must not wait for slow clients.
-    pub(crate) fn close(&mut self) {
+    pub(crate) fn close(&mut self, node: &Node) {
         if let Some(writer) = &mut self.writer {
+            *lock(&writer.queue.last_stamps) = node.stamps();
             writer.put();
             writer.queue.close();
         }

@@ -130,7 +130,13 @@ pub(crate) fn open_first(
     let unix = machine.unix();
     let (mut start, mut entries, mut skipped) = (None, 0, 0);
     let mut has_evicted = false;
+    let mut stamps = None;
     let mut restore = |input: Input| {
+        // A damaged file is read more than once, and the run has to begin after all its entries.
+        if let Input::History(history::Input::RestoreStamps(stored)) = input {
+            stamps = Some(stored);
+            return;
+        }
         if let Input::Restore { .. } = &input {
             start.get_or_insert_with(|| machine.now());
             entries += 1;
@@ -164,6 +170,10 @@ pub(crate) fn open_first(
         }
         .into(),
     );
+    let mut stamps = stamps.unwrap_or_default();
+    stamps.is_outdated |= opened.is_err();
+    node.step(Now { mono, unix }, history::Input::RestoreStamps(stamps))
+        .for_each(drop);
     let took = start.map_or(0.0, |start| (machine.now() - start).as_secs_f32());
     let path = path.display();
     tracing::info!("history: read {entries} messages from '{path}' in {took:.2} s");

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
+use mles_common::io::thread::lock;
 use mles_sansio::Config;
 use mles_sansio::history::{Copies, Input};
 
@@ -56,6 +57,10 @@ pub struct Writer {
     missed_kept: Option<Vec<Missed>>,
     /// Bytes of the write-ahead log above which the writer waits until it is copied.
     log_limit: u64,
+    /// The node's stamps at its start. They show the next run that this one has used the file.
+    first_stamps: Option<String>,
+    /// Whether the file may have lost something in this run. The node may have ended before it learned of that.
+    has_failed: bool,
 }
 
 /// What the writer has taken from the queue since its last commit.
@@ -120,6 +125,8 @@ impl Writer {
                         "--history-file: '{}' lacks the latest messages",
                         self.path.display()
                     );
+                } else if let Err(trouble) = self.record_end() {
+                    tracing::debug!("--history-file: can't record the clean stop: {trouble}");
                 }
                 return self.end();
             }
@@ -136,6 +143,18 @@ impl Writer {
             }
         }
         Next::Now
+    }
+
+    /// Without this record, the next run gives a gap notice to every feed that resumes (Z3.6).
+    fn record_end(&mut self) -> Result<(), Trouble> {
+        let Some(state) = lock(&self.queue.last_stamps).take() else {
+            return Ok(());
+        };
+        let database = opened(&mut self.database)?;
+        database.unstored_stamps = None;
+        database.begin(&[])?;
+        database.record_stamps(&state, !self.has_failed)?;
+        database.commit()
     }
 
     fn end(&mut self) -> Next {

@@ -1,41 +1,26 @@
-//! The order in which the messages of all channels have arrived, for feeds (spec: Z2.3, Z3.2).
+//! The messages of a history with their [stamps](crate::history::stamps) (spec: Z2.3, Z3.2).
 
-use super::{History, MESSAGES, Stored};
+use super::{History, MESSAGES};
 use crate::api::Record;
-use crate::channel::{Mark, Noticed};
-
-/// The place of a message in the order of arrival. Times cannot give that order, because channels
-/// share times, and a peer may deliver a message late.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Place {
-    /// From a store, with its time and the logical time of its insertion.
-    Restored(u64, u64),
-    /// Accepted by this run, at this logical time.
-    Accepted(u64),
-}
-
-impl Stored {
-    fn place(&self) -> Place {
-        match self.is_restored {
-            true => Place::Restored(self.record.ts, self.inserted_at),
-            false => Place::Accepted(self.inserted_at),
-        }
-    }
-}
 
 impl History {
-    /// Records the loss of a message that the history has never had.
-    pub(crate) fn record_loss(&mut self, mark: Mark) {
-        self.losses.record_new(mark);
-        if mark.noticed != Noticed::Earlier {
-            self.changes += 1;
-            self.lost_at = self.changes;
-        }
+    /// The messages of one date, each with the logical time of its insertion and with its stamp.
+    pub(crate) fn messages_at(&self, ts: u64) -> impl Iterator<Item = (u64, u64, &Record)> {
+        let of_date = MESSAGES.into_iter().flat_map(move |list| {
+            let list = &self.lists[list];
+            let later = list.range(list.partition_point(|stored| stored.record.ts < ts)..);
+            later.take_while(move |stored| stored.record.ts == ts)
+        });
+        of_date.map(|stored| (stored.inserted_at, stored.stamp, &stored.record))
     }
 
-    /// No lost message has a later place.
-    pub(crate) fn latest_loss(&self) -> Place {
-        Place::Accepted(self.lost_at)
+    pub(crate) fn messages_before(&self, ts: u64) -> impl Iterator<Item = (u64, &Record)> {
+        let earlier = MESSAGES.into_iter().flat_map(move |list| {
+            self.lists[list]
+                .iter()
+                .take_while(move |stored| stored.record.ts < ts)
+        });
+        earlier.map(|stored| (stored.stamp, &stored.record))
     }
 
     /// The messages that have arrived after the last known entry.
@@ -45,18 +30,18 @@ impl History {
     ) -> impl Iterator<Item = &Record> {
         let entries = self.lists.iter().flatten();
         let known = entries.filter(|stored| is_known(&stored.record));
-        let last = known.map(Stored::place).max();
+        let last = known.map(|stored| stored.stamp).max();
         self.newest_messages()
-            .filter_map(move |(place, record)| (Some(place) > last).then_some(record))
+            .filter_map(move |(stamp, record)| (Some(stamp) > last).then_some(record))
     }
 
     /// The entries that are not announcements, from the newest to the oldest in history order.
-    pub(crate) fn newest_messages(&self) -> impl Iterator<Item = (Place, &Record)> {
+    pub(crate) fn newest_messages(&self) -> impl Iterator<Item = (u64, &Record)> {
         let mut lists = MESSAGES.map(|list| self.lists[list].iter().rev().peekable());
         core::iter::from_fn(move || {
             let [small, large] = lists.each_mut().map(|it| Some(it.peek()?.record.order()));
             let stored = lists[usize::from(large > small)].next()?;
-            Some((stored.place(), &stored.record))
+            Some((stored.stamp, &stored.record))
         })
     }
 }

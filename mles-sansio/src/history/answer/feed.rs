@@ -7,8 +7,8 @@ use core::cmp::Reverse;
 use core::ops::ControlFlow;
 
 use crate::Arc;
-use crate::api::Name;
-use crate::feed::{Cursor, Scope};
+use crate::api::{EntryId, Name};
+use crate::feed::{Scope, Start};
 use crate::history::{
     Archived, Fetch, Fetched, HoleKind, Position, Progress, Retentions, Rows, Scan,
 };
@@ -16,24 +16,19 @@ use crate::history::{
 /// The place of a message among those of all channels.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct FeedKey {
-    pub(crate) position: Position,
+    pub(crate) stamp: u64,
+    pub(crate) id: EntryId,
     pub(crate) channel: Name,
 }
 
 impl FeedKey {
-    pub(crate) fn new(position: Position, channel: &Name) -> Self {
-        Self {
-            position,
-            channel: channel.clone(),
-        }
+    pub(crate) fn new(stamp: u64, id: EntryId, channel: &Name) -> Self {
+        let channel = channel.clone();
+        Self { stamp, id, channel }
     }
 
-    pub(crate) fn before_time(ts: u64) -> Self {
-        Self::new(Position::before_time(ts), &Name::default())
-    }
-
-    pub(crate) fn cursor(&self) -> Cursor {
-        Cursor::of(&self.channel, self.position.id, self.position.ts)
+    pub(crate) fn before(stamp: u64) -> Self {
+        Self::new(stamp, Position::END.id, &Name::default())
     }
 }
 
@@ -42,19 +37,24 @@ pub(crate) struct FeedFetch {
     pub(crate) scope: Scope,
     pub(crate) retentions: Arc<Retentions>,
     pub(crate) now: u64,
-    /// The feed has the message of this cursor, and all messages up to `after`.
-    pub(crate) cursor: Cursor,
+    /// The highest stamp at the time of the request.
+    pub(crate) head: u64,
+    pub(crate) start: Start,
+    /// The feed has passed all messages up to this key.
     pub(crate) after: FeedKey,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FeedBatch {
+    /// That of the request.
+    pub(crate) head: u64,
     pub(crate) messages: Vec<(FeedKey, Archived)>,
-    pub(crate) has_more: bool,
-    /// The newest archived message of all channels.
-    pub(crate) newest: Option<FeedKey>,
-    /// The latest time at which a message that the feed lacks was lost.
-    pub(crate) lost_at: Option<u64>,
+    /// Where the batch ends, if more messages follow.
+    pub(crate) last: Option<FeedKey>,
+    /// The archived message of all channels that has arrived last, with its date.
+    pub(crate) newest: Option<(FeedKey, u64)>,
+    /// The highest stamp of a lost message that the feed lacks.
+    pub(crate) lost: Option<u64>,
 }
 
 /// The times before which a channel's messages are hidden, and before which they have expired.
@@ -76,37 +76,69 @@ impl FeedFetch {
         })
     }
 
-    fn lacks(&self, key: &FeedKey) -> bool {
-        *key > self.after && key.cursor() != self.cursor
-    }
-
-    /// The latest time at which a channel has lost a message that the feed lacks.
-    fn lost_at<R: Rows>(
+    /// The highest stamp of a message that the feed lacks, and that a channel has lost or will soon remove.
+    fn lost<R: Rows>(
         &self,
-        channel: &Name,
+        channel: &str,
         rows: &R,
         floors: &Floors,
     ) -> Result<Option<u64>, R::Error> {
-        let is_wanted = |position: &Position| {
-            position.ts >= floors.hidden && self.lacks(&FeedKey::new(*position, channel))
-        };
-        let expired = rows.position(
-            Scan::from_position(Position::before_time(floors.expired)).backward(),
-            0,
-        )?;
-        let holes = rows.holes()?.into_iter().filter(|hole| {
-            let is_late = hole.kind == HoleKind::Missed
-                && hole.found > self.cursor.ts()
-                && hole.ts >= floors.hidden;
-            is_late
-                || hole
-                    .id
-                    .is_some_and(|id| is_wanted(&Position::new(hole.ts, id)))
+        let removed = rows.removed_stamp()?;
+        let holes = rows.holes()?.into_iter().map(|hole| {
+            let is_late = hole.kind == HoleKind::Expired && removed > hole.ts;
+            let id = hole.id.filter(|_| !is_late);
+            (id, hole.ts, if is_late { removed } else { hole.ts })
         });
-        Ok(holes
-            .map(|hole| hole.found)
-            .chain(expired.filter(is_wanted).map(|row| row.ts))
-            .max())
+        let before_expiry = Scan::from_position(Position::before_time(floors.expired)).backward();
+        let expired = rows.position(before_expiry, 0)?;
+        let lost = holes
+            .chain(expired.map(|row| (Some(row.id), row.ts, row.ts)))
+            .filter(|&(id, ts, stamp)| {
+                ts >= floors.hidden && self.start.lacks(channel, id, ts, stamp)
+            });
+        Ok(lost.map(|(.., stamp)| stamp).max())
+    }
+}
+
+/// The rows of a channel form two sequences in the order of stamps.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Sequence {
+    /// All rows by their dates. The late ones have to be skipped.
+    Dated,
+    /// The late rows from a date on.
+    Late { floor: u64 },
+}
+
+impl Sequence {
+    /// Passes each row to `visit`, with its place in this sequence.
+    fn scan<R: Rows>(
+        self,
+        (channel, rows): &(Name, R),
+        scan: Scan,
+        mut visit: impl FnMut(FeedKey, Archived) -> ControlFlow<()>,
+    ) -> Result<(), R::Error> {
+        let mut visit_at =
+            |stamp, row: Archived| visit(FeedKey::new(stamp, row.record.id(), channel), row);
+        match self {
+            Self::Dated => rows.scan(scan, &mut |row| visit_at(row.record.ts, row)),
+            Self::Late { floor } => {
+                rows.scan_late(scan, floor, &mut |row| visit_at(row.stamp(), row))
+            }
+        }
+    }
+
+    /// The place and the date of the first row of a scan.
+    fn first<R: Rows>(
+        self,
+        source: &(Name, R),
+        scan: Scan,
+    ) -> Result<Option<(FeedKey, u64)>, R::Error> {
+        let mut first = None;
+        self.scan(source, scan, |key, row| {
+            first = Some((key, row.record.ts));
+            ControlFlow::Break(())
+        })?;
+        Ok(first)
     }
 }
 
@@ -143,36 +175,60 @@ pub fn answer_feed<R: Rows>(
         return Ok(Fetched::failed(fetch.id));
     };
     let (mut batch, mut heads, mut cost) = (FeedBatch::default(), BinaryHeap::new(), 0);
-    for (index, (channel, rows)) in channels.iter().enumerate() {
+    batch.head = feed.head;
+    for (index, source @ (channel, rows)) in channels.iter().enumerate() {
         let Some(floors) = feed.floors(channel) else {
             continue;
         };
-        batch.lost_at = batch.lost_at.max(feed.lost_at(channel, rows, &floors)?);
-        let from =
-            Position::before_time(floors.hidden.max(floors.expired)).max(feed.after.position);
-        if let Some(first) = rows.position(Scan::from_position(from), 0)? {
-            heads.push(Reverse((FeedKey::new(first, channel), index)));
-            let newest = rows.position(Scan::from_position(Position::END).backward(), 0)?;
-            batch.newest = batch
-                .newest
-                .max(newest.map(|position| FeedKey::new(position, channel)));
+        batch.lost = batch.lost.max(feed.lost(channel, rows, &floors)?);
+        let readable = floors.hidden.max(floors.expired);
+        let floor = floors.hidden.max(feed.start.floor());
+        let after = Position::new(feed.after.stamp, feed.after.id);
+        for (sequence, from) in [
+            (Sequence::Dated, after.max(Position::before_time(readable))),
+            (Sequence::Late { floor }, after),
+        ] {
+            if let Some((first, _)) = sequence.first(source, Scan::from_position(from))? {
+                heads.push(Reverse((first, index, sequence, readable)));
+                let newest =
+                    sequence.first(source, Scan::from_position(Position::END).backward())?;
+                batch.newest = batch.newest.max(newest);
+            }
         }
     }
-    while !batch.has_more
-        && let Some(Reverse((head, index))) = heads.pop()
+    let mut last = None;
+    while batch.last.is_none()
+        && let Some(Reverse((head, index, sequence, readable))) = heads.pop()
     {
-        let ((channel, rows), known) = (&channels[index], batch.messages.len());
-        rows.scan(Scan::from_position(head.position), &mut |mut message| {
-            let key = FeedKey::new(Position::of(&message.record), channel);
-            let size = message.apply_stubs(None) + message.overhead() + channel.len() as u64;
-            batch.has_more = cost > 0 && cost + size > fetch.bytes;
-            if batch.has_more || heads.peek().is_some_and(|Reverse((other, _))| *other < key) {
-                heads.push(Reverse((key, index)));
+        let (source @ (channel, rows), known) = (&channels[index], batch.messages.len());
+        let scan = Scan::from_position(Position::new(head.stamp, head.id));
+        sequence.scan(source, scan, |key, mut row| {
+            if heads
+                .peek()
+                .is_some_and(|Reverse((other, ..))| *other < key)
+            {
+                heads.push(Reverse((key, index, sequence, readable)));
                 return ControlFlow::Break(());
             }
-            if key > feed.after {
-                cost += size;
-                batch.messages.push((key, message));
+            if key <= feed.after {
+                return ControlFlow::Continue(());
+            }
+            let is_in_place = key.stamp == row.stamp();
+            let payload = if is_in_place {
+                row.apply_stubs(None)
+            } else {
+                0
+            };
+            cost += payload + row.overhead() + channel.len() as u64;
+            if cost > fetch.bytes && last.is_some() {
+                batch.last = last.take();
+                return ControlFlow::Break(());
+            }
+            last = Some(key.clone());
+            if row.record.ts < readable {
+                batch.lost = batch.lost.max(Some(key.stamp)); // V4.2
+            } else if is_in_place {
+                batch.messages.push((key, row));
             }
             ControlFlow::Continue(())
         })?;

@@ -246,6 +246,7 @@ fn write_answer(
                 seq,
                 ts: ts.max(1),
                 noticed,
+                stamp: ts,
             };
             report(cx, group, mark, batch); // V5.7
         }

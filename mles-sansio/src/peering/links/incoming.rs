@@ -110,7 +110,14 @@ impl Links {
                 }
                 return None;
             }
-            channel.accept_numbered(own, Record { entry, sent }, most, &cx.config)
+            channel.accept_numbered(
+                cx.now,
+                own,
+                Record { entry, sent },
+                most,
+                &mut cx.stamps,
+                &cx.config,
+            )
         });
         let Some(accepted) = accepted.flatten() else {
             cx.out.stats.link_duplicates += 1;

@@ -1,5 +1,6 @@
 //! Clauses that have no case, and why.
 
+const STAMPS: &str = "only a restart shows whether a server has stamps";
 const CLOCKS: &str = "the tester cannot set the server's clock";
 
 const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no further channels and does not pair";
@@ -134,6 +135,9 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V8.3", CLOCKS),
     ("V8.4", CLOCKS),
     ("V8.5", CLOCKS),
+    ("V6.6", STAMPS),
+    ("Z3.5", STAMPS),
+    ("Z3.6", STAMPS),
     ("V9.9", "the tester cannot make a server a replica"),
     (
         "L3.8",

@@ -85,6 +85,10 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
     };
     let mut sources: HashMap<_, _> = losses.iter().map(source).collect();
     let mut uids = HashSet::new();
+    // Version 0.1.0 has trimmed the table without recording losses. Its rows have no checksum. Otherwise a skipped number
+    // proves nothing, because a server that has forgotten any channel starts new channels at a higher number.
+    let may_lack_losses =
+        adds_holes && tables.exists("SELECT 1 FROM entry WHERE checksum IS NULL", [])?;
     let mut unseen: HashSet<_> = new_channels.iter().map(|(name, _)| name.clone()).collect();
     while let Some(row) = rows.next()? {
         // Rows that no server has written are left out.
@@ -99,8 +103,7 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         let channel = tables.channel(name)?;
         let origin = NodeId(u128::from_be_bytes(origin));
         let source = sources.entry((name.clone(), origin)).or_default();
-        // Earlier versions have trimmed the table without recording losses.
-        let may_follow_loss = unseen.remove(name) && adds_holes || id.number <= source.lost;
+        let may_follow_loss = unseen.remove(name) && may_lack_losses || id.number <= source.lost;
         let previous = std::mem::replace(&mut source.previous, id.number);
         // A comparison with the node can add a row after newer ones.
         let previous = if previous > id.number { 0 } else { previous };

@@ -32,8 +32,12 @@ impl Tables<'_> {
     fn merge(&mut self, merge: &mut Merge) -> Result<(), Trouble> {
         let channel = self.channel(&merge.channel)?;
         let mut whole = Vec::with_capacity(merge.messages.len());
+        let mut previous = None;
         for message in &merge.messages {
+            let stamp = self.stamp_for(channel, message.record.id(), previous)?;
+            previous = Some((message.record.id(), stamp));
             let stored = Stored {
+                stamp,
                 channel: merge.channel.clone(),
                 record: message.record.clone(),
                 who: None,
@@ -69,6 +73,25 @@ impl Tables<'_> {
             .try_for_each(|(kind, end)| self.insert_hole(channel, *kind, end.id, end.ts as i64))
     }
 
+    /// A copy is no new arrival, but the stamps of a server must not fall (Z3.5). `previous` is the copy before it.
+    fn stamp_for(
+        &self,
+        channel: i64,
+        id: EntryId,
+        previous: Option<(EntryId, u64)>,
+    ) -> Result<u64, Trouble> {
+        let select = "SELECT (SELECT stamp FROM archived WHERE channel = ?1 AND server = ?2 AND seq < ?3 ORDER BY seq DESC LIMIT 1), \
+            (SELECT ifnull(stamp, ts) FROM archived WHERE channel = ?1 AND server = ?2 AND seq > ?3 ORDER BY seq LIMIT 1)";
+        let mut select = self.connection.prepare_cached(select)?;
+        let (earlier, later): (Option<i64>, Option<i64>) =
+            select.query_row(key(channel, id), |row| row.try_into())?;
+        let copied = previous
+            .filter(|(other, _)| other.server == id.server)
+            .map_or(0, |(_, stamp)| stamp);
+        let earlier = copied.max(earlier.map_or(0, i64::unsigned_abs));
+        Ok((earlier + 1).min(later.map_or(u64::MAX, i64::unsigned_abs)))
+    }
+
     /// Removes the flawed file that a peer's copy replaces. Returns false if the copy is altered too, or if the file stays.
     fn make_way_for(&self, channel: i64, copy: &Record) -> Result<bool, Trouble> {
         let id = FileId(channel, copy.id());
@@ -87,9 +110,8 @@ impl Tables<'_> {
         record: &Record,
     ) -> Result<(), Trouble> {
         let (id, row) = (record.id(), key(channel, record.id()));
-        let delete =
-            "DELETE FROM archived WHERE channel = ? AND server = ? AND seq = ? RETURNING ts, who";
-        let (ts, who): (i64, Option<String>) = self
+        let delete = "DELETE FROM archived WHERE channel = ? AND server = ? AND seq = ? RETURNING ts, ifnull(stamp, 0), who";
+        let (ts, stamp, who): (i64, i64, Option<String>) = self
             .connection
             .prepare_cached(delete)?
             .query_row(row, |row| row.try_into())?;
@@ -98,6 +120,7 @@ impl Tables<'_> {
             channel: name.clone(),
             record: record.clone(),
             who: who.map(Name::from),
+            stamp: stamp as u64,
         };
         stored.record.entry.ts = ts as u64;
         self.insert(&stored)?;

@@ -9,7 +9,7 @@ use rusqlite::{Statement, params};
 use super::files::{FileId, INLINE_MAX};
 use super::write::{ROW_COST, Tables};
 use crate::history::checksum;
-use crate::history::database::{Trouble, bind_row, payload_value};
+use crate::history::database::{Trouble, bind_row, payload_value, stamps};
 use crate::history::queue::Stored;
 
 /// The messages that one statement adds. Each statement has to open the table and its indexes.
@@ -126,9 +126,9 @@ impl Tables<'_> {
 }
 
 fn statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file, file_checksum) VALUES {values}"
+        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file, file_checksum, stamp) VALUES {values}"
     )
 }
 
@@ -158,6 +158,7 @@ fn bind(
         apart
             .and_then(|apart| apart.checksum)
             .map_or(Null, |checksum| Integer(checksum.into())),
+        stamps::value(stored),
     ];
     values[7] = Integer(checksum::of(&values[..7]));
     bind_row(insert, row, &values)

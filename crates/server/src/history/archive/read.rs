@@ -21,7 +21,7 @@ use super::files::FileId;
 use super::payload_file::{Flaw, PayloadFile};
 use super::write::{ALL_CHANNELS, key};
 use crate::history::checksum;
-use crate::history::database::Trouble;
+use crate::history::database::{Trouble, stamps};
 use crate::history::findings::Findings;
 use crate::history::read::frame_with;
 
@@ -107,7 +107,8 @@ impl<'a> Channel<'a> {
             ValueRef::Text(text) => parse_stored_sent(text),
             ValueRef::Null | Integer(_) | ValueRef::Real(_) | ValueRef::Blob(_) => None,
         };
-        let mut message = Archived::from(Record { entry, sent });
+        let stamp = stamps::parse(row.get_ref(9)?, entry.ts).ok_or_else(damaged)?;
+        let mut message = Archived::from(Record { entry, sent }).stamped(stamp);
         if let Integer(size) = size {
             let has_file: Option<bool> = row.get(8)?;
             message.stub = Some(match has_file {
@@ -175,8 +176,9 @@ impl Rows for Channel<'_> {
 
     fn scan(&self, scan: Scan, visit: Visitor<'_>) -> Result<(), Trouble> {
         let checksum = checksum::column(self.connection, "archived")?;
+        let stamp = stamps::column(self.connection, "archived")?;
         let mut select = self.select(
-            &format!("ts, server, seq, uid, sent, size, payload, {checksum}, has_file"),
+            &format!("ts, server, seq, uid, sent, size, payload, {checksum}, has_file, {stamp}"),
             scan,
             "",
         )?;
@@ -190,6 +192,35 @@ impl Rows for Channel<'_> {
             && visit(self.message(row, copy)?).is_continue()
         {}
         Ok(())
+    }
+
+    fn scan_late(&self, scan: Scan, floor: u64, visit: Visitor<'_>) -> Result<(), Trouble> {
+        if !self.connection.column_exists(None, "archived", "stamp")? {
+            return Ok(());
+        }
+        let (compare, order) = if scan.is_backward {
+            ("<=", "DESC")
+        } else {
+            (">=", "")
+        };
+        let mut select = self.connection.prepare_cached(&format!(
+            "SELECT ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp FROM archived \
+             WHERE channel = ? AND stamp NOT NULL AND (stamp, server, seq) {compare} (?, ?, ?) AND +ts >= ? AND stamp > +ts \
+             ORDER BY stamp {order}, server {order}, seq {order}"
+        ))?;
+        let [channel, server, seq] = key(self.id, scan.from.id);
+        let mut rows = select.query([channel, scan.from.ts as i64, server, seq, floor as i64])?;
+        while let Some(row) = rows.next()?
+            && visit(self.message(row, Bytes::copy_from_slice)?).is_continue()
+        {}
+        Ok(())
+    }
+
+    fn removed_stamp(&self) -> Result<u64, Trouble> {
+        let stamp = stamps::column(self.connection, "kept")?;
+        let select = format!("SELECT ifnull(max({stamp}), 0) FROM kept WHERE id = ?");
+        let mut select = self.connection.prepare_cached(&select)?;
+        Ok(select.query_row([self.id], |row| number(row, 0))?)
     }
 
     fn position(&self, scan: Scan, skipped: u64) -> Result<Option<Position>, Trouble> {

@@ -41,6 +41,7 @@ fn message(channel: &str, (server, seq): (u64, u64), ts: u64, bytes: usize) -> S
         Frame::binary(vec![7; bytes]),
     );
     Stored {
+        stamp: 0,
         channel: channel.into(),
         record: Entry {
             origin,

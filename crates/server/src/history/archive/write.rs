@@ -276,7 +276,10 @@ impl<'a> Tables<'a> {
     /// Removes the oldest rows of a channel, and leaves a hole in their place.
     pub(super) fn expire(&mut self, channel: i64, rows: &[Row]) -> Result<(), Trouble> {
         let mut newest = BTreeMap::new();
+        let raise = "UPDATE kept SET stamp = archived.stamp FROM archived \
+                     WHERE kept.id = ? AND archived.id = ? AND archived.stamp > ifnull(kept.stamp, 0)";
         for row in rows {
+            self.execute(raise, [channel, row.rowid])?;
             self.remove(channel, row)?;
             newest.insert(row.id.server, row);
         }

@@ -113,8 +113,15 @@ fn correct(
 ) -> Result<(), Trouble> {
     let [ahead, latest, floor] =
         [correction.ahead, correction.latest_right, correction.floor].map(|micros| micros as i64);
+    let stamp = match table {
+        "entry" | "archived" => format!(
+            "stamp = ifnull(stamp, iif(ts < {}, ts, NULL)),",
+            super::stamps::LIMIT
+        ),
+        _ => String::new(),
+    };
     let update = format!(
-        "UPDATE {table} SET {column} = max(min({column} - ?1, ?2 - {HOUR}), ?3) WHERE {column} > ?2 AND {rows}"
+        "UPDATE {table} SET {stamp} {column} = max(min({column} - ?1, ?2 - {HOUR}), ?3) WHERE {column} > ?2 AND {rows}"
     );
     connection.execute(&update, params![ahead, latest, floor, &*correction.channel])?;
     Ok(())

@@ -19,6 +19,8 @@ const LOSSES_MAX: usize = 1 << 18;
 pub(crate) struct Stored {
     pub(crate) channel: Name,
     pub(crate) record: Record,
+    /// Its place in the order of arrival. A value below the date stands for the date.
+    pub(crate) stamp: u64,
     /// The first column of the sender's line in the key file.
     pub(crate) who: Option<Name>,
 }

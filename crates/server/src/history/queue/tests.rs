@@ -26,6 +26,7 @@ fn stored(number: u64, bytes: usize) -> Stored {
         },
     };
     Stored {
+        stamp: 0,
         channel: "room".into(),
         record: entry.into(),
         who: None,

@@ -5,7 +5,7 @@ use rusqlite::Connection;
 use rusqlite::types::ValueRef::{self, Blob, Integer, Null, Real, Text};
 
 use crate::history::checksum;
-use crate::history::database::{Trouble, deletions};
+use crate::history::database::{Trouble, deletions, stamps};
 
 pub(super) struct Shape {
     pub(super) table: String,
@@ -56,6 +56,13 @@ impl Shape {
         Vec::from_iter(self.columns.iter().map(|column| quoted(&column.name))).join(", ")
     }
 
+    fn admits_stamp(&self, values: &[ValueRef<'_>]) -> bool {
+        let value =
+            |name: &str| values.get(self.columns.iter().position(|column| column.name == name)?);
+        let ts = value("ts").and_then(|ts| ts.as_i64().ok()).unwrap_or(0);
+        value("stamp").is_none_or(|stamp| stamps::parse(*stamp, ts as u64).is_some())
+    }
+
     /// Whether a server can have written this row.
     pub(super) fn admits(&self, values: &[ValueRef<'_>]) -> bool {
         let has_types = self
@@ -64,6 +71,7 @@ impl Shape {
             .zip(values)
             .all(|(column, value)| column.admits(*value));
         has_types
+            && self.admits_stamp(values)
             && match (&*self.table, values) {
                 (
                     "archived",

@@ -39,6 +39,7 @@ fn message(seq: u64) -> Stored {
         frame,
     };
     Stored {
+        stamp: 0,
         channel: "room".into(),
         record: entry.into(),
         who: None,

@@ -146,6 +146,7 @@ impl Writer {
         }
         self.commit()?;
         if !self.policy.is_complete() {
+            self.report_failure();
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;
             // This also wakes the node's thread, which then passes on the reports that it holds.

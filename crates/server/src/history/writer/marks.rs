@@ -157,6 +157,7 @@ impl Writer {
     /// Opens the archive of a file that was just opened.
     pub(super) fn open_archive(&mut self) -> Result<(), Trouble> {
         let database = opened(&mut self.database)?;
+        database.unstored_stamps.clone_from(&self.first_stamps);
         database.open_archive(&self.settings, &self.readers)?;
         if database.is_new() && !self.settings.retentions.keeps_nothing() {
             self.missed_kept.get_or_insert_default();

@@ -22,6 +22,12 @@ impl Writer {
         Ok(())
     }
 
+    /// The file may have lost messages (Z3.6).
+    pub(super) fn report_failure(&mut self) {
+        self.has_failed = true;
+        self.queue.inbox.send(Input::StoreFailed);
+    }
+
     /// Tells the node what a commit has left out.
     pub(super) fn report_omissions(&mut self, has_hole: bool) {
         let omissions = self
@@ -29,6 +35,9 @@ impl Writer {
             .as_mut()
             .map(|database| database.take_omissions())
             .unwrap_or_default();
+        if has_hole || omissions.has_adopted_holes {
+            self.report_failure();
+        }
         if has_hole {
             self.queue.inbox.send(Input::Repair); // V9.3
         } else if omissions.lacks_payload {

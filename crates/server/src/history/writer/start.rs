@@ -82,6 +82,8 @@ impl Storage {
             delayed: 0,
             missed_kept: None,
             log_limit: LOG_MAX,
+            first_stamps: node.stamps(),
+            has_failed: false,
         };
         writer.care.has_unknown_loss =
             matches!(&opened, Err(trouble) if is_partly_read(&writer.path, trouble));

@@ -29,7 +29,6 @@ mod owners;
 mod publish;
 mod subscribe;
 
-pub(super) use event::event_id;
 pub(super) use publish::Ntfy;
 pub(super) use subscribe::fuzz_subscribe;
 

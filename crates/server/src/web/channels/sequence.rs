@@ -4,13 +4,11 @@
 
 use std::ops::ControlFlow;
 
-use mles_sansio::Entry;
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
 use mles_sansio::internal::sequence::{Search, Version};
 use mles_sansio::publish::Caller;
 
-use super::ntfy::event_id;
 use crate::history::shared::{History, Position, Unavailable};
 
 /// Limit on the newest messages that a search examines.
@@ -31,14 +29,16 @@ pub(super) fn link(
             .history(&caller.channel)
             .count()
             .saturating_sub(MESSAGES_MAX);
-        Some((
-            sender.uid,
-            Vec::from_iter(node.history(&caller.channel).skip(older).cloned()),
-        ))
+        let newest = node.history(&caller.channel).skip(older);
+        let stamped = newest.map(|entry| (entry.clone(), node.stamp(&caller.channel, entry)));
+        Some((sender.uid, Vec::from_iter(stamped)))
     })??;
     let mut search = Search::new(version, uid, fields);
-    let mut visit = |entry: &Entry| search.visit(entry, &event_id(&channel, entry.id(), entry.ts));
-    if window.iter().rev().try_for_each(&mut visit).is_continue()
+    if window
+        .iter()
+        .rev()
+        .try_for_each(|(entry, stamp)| search.visit(&channel, entry, *stamp))
+        .is_continue()
         && let Some((_, archive)) = history.archive(&channel)
     {
         history.flush(&channel);
@@ -48,7 +48,7 @@ pub(super) fn link(
             if examined > MESSAGES_MAX {
                 return ControlFlow::Break(());
             }
-            visit(&message.record)
+            search.visit(&channel, &message.record, message.stamp())
         });
         // Without the archive, the update arrives as a new alert.
         _ = scanned.inspect_err(Unavailable::log);

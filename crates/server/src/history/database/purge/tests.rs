@@ -56,6 +56,7 @@ fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
             Frame::binary(vec![7; 2000]),
         );
         Stored {
+            stamp: 0,
             channel: "room".into(),
             record: Entry {
                 origin,

@@ -20,6 +20,7 @@ pub(super) struct Message<'a> {
     pub(super) topic: &'a str,
     pub(super) id: EntryId,
     pub(super) ts: u64,
+    pub(super) cursor: Cursor,
     pub(super) uid: &'a str,
     pub(super) kind: Kind,
     pub(super) payload: &'a [u8],
@@ -68,7 +69,7 @@ impl Message<'_> {
         if let Some(attachment) = event.get_mut("attachment") {
             attachment["url"] = format!("{origin}/{}/file/{}", self.topic, self.id).into();
         }
-        event["id"] = event_id(self.topic, self.id, self.ts).into();
+        event["id"] = self.cursor.to_string().into();
         event["time"] = (self.ts / 1_000_000).into();
         event["topic"] = self.topic.into();
         event
@@ -102,11 +103,6 @@ impl Message<'_> {
         }
         event
     }
-}
-
-/// The `id` of a message's event. It also serves as the sequence ID of a message without one.
-pub(in crate::web::channels) fn event_id(topic: &str, id: EntryId, ts: u64) -> String {
-    Cursor::of(topic, id, ts).to_string()
 }
 
 fn fields(alert: &Alert<'_>, message: &str) -> Value {

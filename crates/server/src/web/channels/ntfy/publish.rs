@@ -235,6 +235,7 @@ impl Channels {
             topic: &publication.channel,
             id: published.id,
             ts: published.ts,
+            cursor: published.cursor,
             uid: &published.sender.uid,
             kind: frame.kind,
             payload: &frame.payload,

@@ -22,9 +22,6 @@ use crate::web::channels::{
 use crate::web::message::Request;
 use crate::web::requests::Reply;
 
-/// A cursor that is further ahead of the clock is the id of another server, in microseconds.
-const AHEAD_MAX: u64 = 24 * 60 * 60 * 1_000_000;
-
 /// The messages of the replay for each topic, and where the replay starts.
 type Start = (Option<u64>, Option<Cursor>);
 
@@ -128,9 +125,9 @@ impl Translator for Events {
         }
         let Item::Message {
             channel,
+            cursor,
             envelope,
             frame,
-            ..
         } = item
         else {
             return None;
@@ -139,6 +136,7 @@ impl Translator for Events {
             topic: &channel,
             id: envelope.id,
             ts: envelope.ts,
+            cursor,
             uid: &envelope.uid,
             kind: frame.kind,
             payload: &frame.payload,
@@ -163,11 +161,8 @@ fn parse_since(text: &str, now: u64) -> Option<Start> {
         ("latest", _) => Some((Some(1), None)),
         ("none", _) => Some((Some(0), None)),
         (_, Ok(seconds)) => from(seconds.saturating_mul(1_000_000)),
-        // An app that was subscribed at an ntfy server sends an id of that server.
-        _ if is_id => Some((
-            None,
-            Cursor::parse(text).filter(|it| it.ts() <= now + AHEAD_MAX),
-        )),
+        // An app that was subscribed at an ntfy server sends an id of that server, which the node ignores.
+        _ if is_id => Some((None, Cursor::parse(text))),
         _ => {
             let now = Timestamp::from_microsecond(now.try_into().ok()?).ok()?;
             // Only this API has ages such as 01:30:00.
@@ -187,6 +182,7 @@ pub(in crate::web::channels) fn fuzz_subscribe(head: &Head<'_>, frame: &Frame) -
             number: 1,
         },
         ts: 1,
+        cursor: Cursor::at_time(1),
         uid: "http",
         kind: frame.kind,
         payload: &frame.payload,
@@ -224,7 +220,6 @@ mod tests {
             ("99999d", at(0)),
             (&own.to_string(), Some((None, Some(own)))),
             ("nFS3knfcQ1xe", Some((None, None))),
-            ("AFS3knfcQ1xe", Some((None, None))),
             ("-10m", None),
             ("yesterday", None),
         ] {

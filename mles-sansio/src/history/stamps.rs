@@ -1,0 +1,153 @@
+//! The order in which entries have arrived at this server (spec: Z3.5, Z3.6).
+//!
+//! Dates cannot give that order, because a peer can deliver a message late, and a correction changes dates. Each entry
+//! therefore gets a *stamp*, which rises across all channels and never changes. A stamp is never below the entry's date,
+//! and usually equals it. An entry with a higher stamp is *late*.
+//!
+//! A store keeps the stamps of late entries with their rows. It keeps everything else only across a clean stop. After
+//! any other end of a run, every earlier position gets a gap notice, so nothing has to be stored in between.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use crate::api::{EntryId, Name};
+use crate::feed::Cursor;
+
+mod state;
+
+pub use state::StoredStamps;
+
+/// No stamp is this high. A later date comes from a broken clock, and must not use up all stamps.
+pub(crate) const STAMP_MAX: u64 = 1 << 52;
+const DATE_MAX: u64 = STAMP_MAX - (1 << 46);
+
+/// The next run starts at least this much later. It could reuse a stamp that is further ahead of the clock.
+const LEAD_MAX: u64 = 50_000;
+
+const RUNS_MAX: usize = 256;
+const CHANGES_MAX: usize = 16_384;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Stamps {
+    /// The highest stamp so far.
+    head: u64,
+    /// The runs on this store, oldest first. The last one is this run. Empty unless the runtime stores stamps.
+    runs: Vec<Run>,
+    /// A reader below this stamp may lack messages of any channel.
+    pub(crate) doubted: u64,
+    /// The same for single channels.
+    pub(crate) changes: BTreeMap<Name, Change>,
+    /// The stamp of the next restored entry, if that entry is late.
+    pub(crate) announced: Option<u64>,
+}
+
+/// The stamps that one run of the server has given.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Run {
+    tag: u64,
+    first: u64,
+    pub(crate) last: u64,
+}
+
+/// A channel has gained or lost messages at a place that readers may have passed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Change {
+    /// A new stamp from that moment.
+    pub(crate) stamp: u64,
+    /// None of the messages has a later date.
+    pub(crate) ts: u64,
+}
+
+impl Stamps {
+    pub(crate) fn head(&self) -> u64 {
+        self.head
+    }
+
+    pub(crate) fn are_stored(&self) -> bool {
+        !self.runs.is_empty()
+    }
+
+    /// The stamp for an entry that arrives at the time `now`.
+    #[inline]
+    pub(crate) fn next(&mut self, date: u64, now: u64) -> u64 {
+        // An entry that is ahead of the clock counts as late, so that its cursor names this run.
+        let is_ahead = date > now.saturating_add(LEAD_MAX) && self.are_stored();
+        self.head += 1;
+        self.raise(date + u64::from(is_ahead));
+        self.head
+    }
+
+    /// Makes all further stamps exceed this one.
+    #[inline]
+    pub(crate) fn raise(&mut self, stamp: u64) {
+        if stamp < DATE_MAX {
+            self.head = self.head.max(stamp);
+        }
+    }
+
+    /// Leaves stamps free for the copies of missing messages.
+    pub(crate) fn reserve(&mut self, messages: u64) {
+        self.head += messages.min(LEAD_MAX);
+    }
+
+    /// Gives a gap notice to each position that the node has handed out so far.
+    pub(crate) fn doubt_all(&mut self) {
+        self.head += 1;
+        self.doubted = self.head;
+    }
+
+    /// The same for the readers of one channel's messages up to a date.
+    pub(crate) fn doubt(&mut self, channel: &Name, ts: u64) {
+        self.head += 1;
+        self.raise(ts);
+        let stamp = self.head;
+        self.add_change(channel, Change { stamp, ts });
+    }
+
+    pub(crate) fn add_change(&mut self, channel: &Name, change: Change) {
+        let known = self.changes.entry(channel.clone()).or_default();
+        known.stamp = known.stamp.max(change.stamp);
+        known.ts = known.ts.max(change.ts);
+        if self.changes.len() > CHANGES_MAX {
+            self.changes.clear();
+            self.doubt_all();
+        }
+    }
+
+    /// The first stamp of this run. It belongs to no entry.
+    pub(crate) fn first(&self) -> u64 {
+        self.runs.last().map_or(0, |run| run.first)
+    }
+
+    /// The run that has given a stamp.
+    pub(crate) fn run_at(&self, stamp: u64) -> Option<Run> {
+        self.runs()
+            .rfind(|run| (run.first..=run.last).contains(&stamp))
+    }
+
+    /// The run that a cursor names. The store may lack the end of that run.
+    pub(crate) fn run_of(&self, cursor: Cursor) -> Option<Run> {
+        self.runs()
+            .rfind(|run| cursor.run() == Some(run.tag) && run.first <= cursor.ts())
+    }
+
+    fn runs(&self) -> impl DoubleEndedIterator<Item = Run> {
+        self.runs.iter().map(|run| Run {
+            last: run.last.min(self.head),
+            ..*run
+        })
+    }
+
+    /// The cursor of a message. Unless the message is late, it is the same on all servers.
+    pub(crate) fn cursor(&self, channel: &str, id: EntryId, ts: u64, stamp: u64) -> Cursor {
+        let local = (stamp != ts).then(|| self.local_cursor(stamp));
+        local
+            .flatten()
+            .unwrap_or_else(|| Cursor::of(channel, id, ts))
+    }
+
+    /// The position after a stamp, in a form that only this server understands.
+    pub(crate) fn local_cursor(&self, stamp: u64) -> Option<Cursor> {
+        Some(Cursor::in_run(self.run_at(stamp)?.tag, stamp))
+    }
+}

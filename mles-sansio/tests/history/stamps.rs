@@ -1,0 +1,161 @@
+//! Feeds and watchers resume by the order of arrival (spec: Z3.5, Z3.6, V6.6).
+
+use mles_sansio::Record;
+use mles_sansio::feed::Cursor;
+use mles_sansio::history::{Input, Output, StoredStamps};
+use serde_json::{Value, json};
+
+use super::harness::{A, B, C, SECOND, Server, erase, id, record};
+use super::store::ROOM;
+
+fn start(limit: usize) -> Server {
+    let mut server = Server::new(limit);
+    server.step(Input::RestoreStamps(Box::default()));
+    server.wait(SECOND);
+    server
+}
+
+/// The message `a1`, and the older message `b1`, which arrives late.
+fn messages() -> [Record; 2] {
+    [record(A, 1, 1_500_000), record(B, 1, 1_400_000)]
+}
+
+/// Passes the messages to a server. Returns their cursors.
+fn forward(server: &mut Server, records: &[Record]) -> Vec<Value> {
+    let peer = server.joined_link(C);
+    let feed = server.join(json!({"feed": true, "watch": 0}));
+    records
+        .iter()
+        .for_each(|record| server.forward(peer, record));
+    let envelopes = server.envelopes_with(feed, "at");
+    Vec::from_iter(envelopes.iter().map(|envelope| envelope["cursor"].clone()))
+}
+
+fn state(server: &Server) -> StoredStamps {
+    let mut stored = StoredStamps::default();
+    stored.state = server
+        .world
+        .node
+        .stamps()
+        .expect("the server stores stamps");
+    stored
+}
+
+/// Starts the next run with the first `count` of the two messages.
+fn restart(former: &Server, count: usize, stored: StoredStamps) -> Server {
+    let mut server = Server::new(9);
+    server.world.advance(10 * SECOND);
+    let late = former.history_outputs().find_map(|output| {
+        let Output::Stamp(stamp) = output else {
+            return None;
+        };
+        Some(*stamp)
+    });
+    for (record, stamp) in messages().into_iter().zip([None, late]).take(count) {
+        stamp
+            .into_iter()
+            .for_each(|stamp| server.step(Input::Stamp(stamp)));
+        server.restore(record);
+    }
+    server.step(Input::RestoreStamps(stored.into()));
+    server
+}
+
+/// What a feed receives, and the cursor of its confirmation.
+fn resume(server: &mut Server, cursor: &Value) -> (String, Value) {
+    let feed = server.join(json!({"feed": true, "watch": 99, "cursor": cursor}));
+    let confirmed = server.envelope_with(feed, "feed")["cursor"].take();
+    (server.take(feed), confirmed)
+}
+
+/// Z3.5
+#[test]
+fn a_feed_gets_a_late_message_once_even_after_a_restart() {
+    let mut first = start(9);
+    let cursors = forward(&mut first, &messages());
+    let mut second = restart(&first, 2, state(&first));
+    for server in [&mut first, &mut second] {
+        assert_eq!(
+            resume(server, &cursors[0]),
+            ("b1".into(), cursors[1].clone())
+        );
+        server.step(erase(&messages()[1]));
+        assert_eq!(resume(server, &cursors[1]).0, "");
+    }
+}
+
+/// Z3.5
+#[test]
+fn a_message_that_is_not_late_has_the_same_cursor_on_all_servers() {
+    let [newer, older] = messages();
+    let cursor = json!(Cursor::of(ROOM, older.id(), older.ts).to_string());
+    assert_eq!(forward(&mut start(9), &[older, newer])[0], cursor);
+    let mut other = start(9);
+    forward(&mut other, &messages());
+    assert_eq!(resume(&mut other, &cursor).0, "a1");
+}
+
+/// Z3.6
+#[test]
+fn a_crash_causes_one_notice() {
+    let mut first = start(9);
+    let mut stored = state(&first);
+    stored.is_outdated = true;
+    let cursors = forward(&mut first, &messages());
+    let mut second = restart(&first, 2, stored);
+    let (replay, confirmed) = resume(&mut second, &cursors[0]);
+    assert_eq!(replay, "gap b1");
+    assert_eq!(resume(&mut second, &confirmed).0, "");
+    let time = json!(Cursor::at_time(0).to_string());
+    assert_eq!(resume(&mut second, &time).0, "a1 b1");
+}
+
+/// Z3.6
+#[test]
+fn a_cursor_that_is_newer_than_the_store_causes_a_notice() {
+    let mut first = start(9);
+    let backup = state(&first);
+    let cursors = forward(&mut first, &messages());
+    for stored in [backup, StoredStamps::default()] {
+        let mut second = restart(&first, 0, stored);
+        second.post("m1");
+        for cursor in &cursors {
+            assert_eq!(resume(&mut second, cursor).0, "gap m1");
+        }
+    }
+}
+
+/// Z3.6
+#[test]
+fn an_older_loss_of_a_peer_and_a_failed_store_each_cause_one_notice() {
+    let mut server = start(9);
+    let cursors = forward(&mut server, &messages()[..1]);
+    let peer = server.joined_link(B);
+    server.report_lost(peer, &messages()[1]);
+    let (replay, confirmed) = resume(&mut server, &cursors[0]);
+    assert_eq!(replay, "gap");
+    assert_eq!(resume(&mut server, &confirmed).0, "");
+    server.step(Input::StoreFailed);
+    assert_eq!(resume(&mut server, &confirmed).0, "gap");
+}
+
+/// Z3.2, Z3.5
+#[test]
+fn an_evicted_late_message_is_a_gap_only_for_a_feed_that_lacks_it() {
+    let mut server = start(1);
+    let cursors = forward(&mut server, &messages());
+    assert_eq!(resume(&mut server, &cursors[0]).0, "gap");
+    assert_eq!(resume(&mut server, &cursors[1]).0, "");
+}
+
+/// V6.6
+#[test]
+fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
+    let [newer, older] = messages();
+    for (records, replay) in [(messages(), "gap"), ([older, newer], "")] {
+        let mut server = start(9);
+        forward(&mut server, &records);
+        let fields = json!({"watch": 99, "since": id(A, 1), "sent": null});
+        assert_eq!(server.replay(fields), replay);
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::ledger::planted::Findings;
 use crate::plan::{Action, Plan};
 
 macro_rules! states {
@@ -22,6 +23,7 @@ states! {
     CopiesAreStored,
     DatesAreCorrected,
     FeedReadsArchive,
+    FileIsMigrated,
     FileIsSalvaged,
     LogIsDamaged,
     LossIsReported,
@@ -44,6 +46,7 @@ states! {
 pub(crate) struct Coverage {
     actions: BTreeMap<Action, u64>,
     states: BTreeMap<Rare, u64>,
+    pub(crate) findings: Findings,
 }
 
 impl Coverage {
@@ -57,6 +60,7 @@ impl Coverage {
 
     /// Counts once whatever has occurred in a run.
     pub(crate) fn add_run(&mut self, run: Self) {
+        self.findings.add(run.findings);
         run.actions
             .into_keys()
             .for_each(|action| self.count_action(action));

@@ -1,5 +1,6 @@
 //! Records what was sent, what happened to the servers, and what each reader got. It uses no code of the product.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::plan::{Action, EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
@@ -8,7 +9,10 @@ pub(crate) mod archives;
 mod completeness;
 mod damage;
 mod faults;
+mod notices;
+pub(crate) mod planted;
 mod safety;
+mod sequence;
 
 pub(crate) const NOTHING_PANICS: &str = "nothing panics";
 
@@ -99,13 +103,15 @@ pub(crate) struct Ledger<'a> {
     /// The size of all messages with their envelopes.
     bytes: usize,
     readers: Vec<Reader>,
-    /// Exception 4: a server that starts with a wrong clock, and with nothing stored, believes that clock.
+    /// Exception 3: a server that starts with a wrong clock, and with nothing stored, believes that clock.
     pub(crate) may_trust_wrong_clock: bool,
     /// The servers that have been down for so long that they can't confirm their clocks.
     long_downtimes: Vec<usize>,
     /// The server and the message of each damaged payload file.
     pub(crate) damaged_payloads: Vec<(usize, usize)>,
     pub(crate) has_loss_on_link: bool,
+    /// When each server has got its first copies from repair.
+    pub(crate) first_copies: BTreeMap<usize, Time>,
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
     pub(crate) audit_at: Option<Time>,
@@ -119,8 +125,14 @@ struct Message {
     sender: Option<(usize, usize)>,
     /// One for each time that a server has accepted it.
     copies: Vec<Accepted>,
-    /// Whether a deletion may have included it.
-    may_be_deleted: bool,
+    /// When a deletion may first have included it.
+    deleted_at: Option<Time>,
+}
+
+impl Message {
+    fn may_be_deleted(&self) -> bool {
+        self.deleted_at.is_some()
+    }
 }
 
 struct Accepted {
@@ -155,12 +167,23 @@ pub(crate) struct Receipt {
     pub(crate) server: usize,
     pub(crate) at: Time,
     pub(crate) is_kept: bool,
-    /// Whether a fault may have destroyed every trace of it on that server.
-    pub(crate) is_forgotten: bool,
+    /// When a fault may have destroyed every trace of it on that server.
+    pub(crate) forgotten_at: Option<Time>,
     /// Whether the sender was told that the message is stored there.
     pub(crate) is_promised: bool,
 }
 
+impl Receipt {
+    fn is_forgotten(&self) -> bool {
+        self.forgotten_at.is_some()
+    }
+
+    fn is_forgotten_at(&self, time: Time) -> bool {
+        self.forgotten_at.is_some_and(|at| at <= time)
+    }
+}
+
+#[derive(Clone)]
 struct Reader {
     name: String,
     setup: ReaderSetup,
@@ -172,6 +195,7 @@ struct Reader {
     stubs: Vec<Id>,
     first_caught_up: Option<Time>,
     is_caught_up: bool,
+    up_to_date: Vec<UpToDate>,
     deliveries: Vec<Delivery>,
     gaps: Vec<Gap>,
 }
@@ -186,6 +210,15 @@ struct Delivery {
     connected_at: Time,
 }
 
+/// At the time `at`, a reader has passed everything that a server had before `until`.
+#[derive(Clone, Copy)]
+struct UpToDate {
+    connection: (usize, Time),
+    until: Time,
+    at: Time,
+}
+
+#[derive(Clone)]
 struct Gap {
     at: Time,
     /// The number of deliveries before the notice.
@@ -220,6 +253,7 @@ impl<'a> Ledger<'a> {
             long_downtimes: Vec::new(),
             damaged_payloads: Vec::new(),
             has_loss_on_link: false,
+            first_copies: BTreeMap::new(),
             revoked_at: None,
             audit_at: None,
         }
@@ -228,7 +262,7 @@ impl<'a> Ledger<'a> {
     pub(crate) fn note_step(&mut self, step: Step) {
         self.may_trust_wrong_clock |=
             step.action == Action::ClockAhead && self.long_downtimes.contains(&step.target);
-        // Exception 4: the first commit of a new archive has only the clock to go by.
+        // Exception 3: the first commit of a new archive has only the clock to go by.
         self.may_trust_wrong_clock |= step.action == Action::ClockAhead && step.at < SECOND / 100;
         self.steps.push(step);
     }
@@ -250,7 +284,7 @@ impl<'a> Ledger<'a> {
             bytes,
             sender,
             copies: Vec::new(),
-            may_be_deleted: false,
+            deleted_at: None,
         });
         self.messages.len() - 1
     }
@@ -308,7 +342,9 @@ impl<'a> Ledger<'a> {
             .max_by_key(|receipt| receipt.at)
         {
             receipt.is_promised = receipt.is_kept;
-            receipt.is_forgotten &= !(receipt.is_promised && is_current);
+            receipt
+                .forgotten_at
+                .take_if(|_| receipt.is_promised && is_current);
         }
     }
 
@@ -334,7 +370,7 @@ impl<'a> Ledger<'a> {
                     }
                     Erasure::One(id) => copy.id == id,
                 };
-                message.may_be_deleted |= matches;
+                message.deleted_at = message.deleted_at.or(matches.then_some(now));
                 if matches && is_stored && shown.is_some() {
                     copy.deleted = Some(Deleted {
                         server: setup.server,
@@ -362,6 +398,7 @@ impl<'a> Ledger<'a> {
             stubs: Vec::new(),
             first_caught_up: None,
             is_caught_up: false,
+            up_to_date: Vec::new(),
             deliveries: Vec::new(),
             gaps: Vec::new(),
         });
@@ -386,6 +423,12 @@ impl<'a> Ledger<'a> {
     pub(crate) fn catch_up(&mut self, reader: usize, now: Time) {
         self.readers[reader].first_caught_up.get_or_insert(now);
         self.readers[reader].is_caught_up = true;
+        let connection @ (_, until) = self.readers[reader].connection;
+        self.readers[reader].up_to_date.push(UpToDate {
+            connection,
+            until,
+            at: now,
+        });
         self.readers[reader].has_wrong_date |= self.has_wrong_clock_at(now)
             || self.has_wrong_clock_at(self.readers[reader].connection.1);
     }
@@ -401,6 +444,22 @@ impl<'a> Ledger<'a> {
         );
         reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
         let (server, connected_at) = reader.connection;
+        // Live messages keep the order of their arrival.
+        let receipts = self.messages[message]
+            .copies
+            .iter()
+            .flat_map(|copy| &copy.receipts);
+        let arrival = receipts
+            .filter(|receipt| receipt.server == server)
+            .map(|receipt| receipt.at)
+            .min();
+        if let Some(until) = arrival.filter(|_| reader.is_caught_up) {
+            reader.up_to_date.push(UpToDate {
+                connection: reader.connection,
+                until,
+                at,
+            });
+        }
         reader.deliveries.push(Delivery {
             message,
             id,

@@ -16,6 +16,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use coverage::Coverage;
+use ledger::planted::Fault;
 use plan::Plan;
 use port::PortSetup;
 use scenes::{SCENES, Scene};
@@ -37,6 +38,10 @@ mod world;
 
 /// With this many seeds, every fault and every rare state must occur.
 const MANY: u64 = 200;
+
+/// With this many planted losses for one kind of reader, the ledger must find this percentage of them.
+const MANY_PLANTED: u64 = 2000;
+const LOSSES_FOUND: f64 = 95.0;
 
 /// Simulates servers, disks and clients under faults, and checks what the readers get.
 #[derive(Parser)]
@@ -192,6 +197,16 @@ impl Simulator {
         }
         let counts = || coverage.counts(self.port.is_some());
         counts().for_each(|(name, count)| println!("{count:>8} runs with {name}"));
+        let mut is_blind = false;
+        for (fault, kind, planted, share) in coverage.findings.shares() {
+            println!(
+                "{planted:>8} x {fault:?} planted for {kind:?}: the ledger finds {share:.1} %"
+            );
+            is_blind |= fault == Fault::Loss && planted >= MANY_PLANTED && share < LOSSES_FOUND;
+        }
+        if is_blind {
+            println!("The ledger finds less than {LOSSES_FOUND} % of some planted losses.");
+        }
         println!(
             "{failures} of {runs} runs failed, at {:.0} runs a second.",
             runs as f64 / start.elapsed().as_secs_f64()
@@ -201,6 +216,7 @@ impl Simulator {
             .inspect(|(name, _)| println!("{name} never occurred."))
             .is_none()
             && failures == 0
+            && !is_blind
     }
 
     /// Prints the story of a seed, or else of the scene in the options. Returns whether the run has passed.

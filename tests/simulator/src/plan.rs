@@ -124,7 +124,7 @@ impl ReaderSetup {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Kind {
     /// A member that wants every message since 1970.
     Everything,
@@ -146,9 +146,8 @@ impl Kind {
         matches!(self, Self::FeedOfNames | Self::FeedOfPrefix)
     }
 
-    /// Whether the reader resumes from a single message, and thus from a date.
-    pub(crate) fn resumes_by_date(self) -> bool {
-        self.is_feed() || self == Self::Poller
+    pub(crate) fn is_member(self) -> bool {
+        self <= Self::SendOnly
     }
 
     pub(crate) fn is_snapshot(self) -> bool {
@@ -240,6 +239,7 @@ actions! {
     Damage: Server "has 4 KiB of its file overwritten",
     DamagePayload: Server "has a payload file altered or made unreadable",
     DamageLog: Server "has a sector of its write-ahead log overwritten, if it is down",
+    Downgrade: Server "restarts with a file of version 0.3.0",
     ;
     AddServer: Server "starts",
     AddPeer: Server "gets server OTHER as a peer",

@@ -25,6 +25,7 @@ mod audit;
 mod damage;
 mod members;
 mod mesh;
+mod migration;
 mod network;
 mod peering;
 mod ports;

@@ -45,7 +45,7 @@ impl Ledger<'_> {
             .map(|row| row.date)
             .max()
             .filter(|_| keeps[0] == "latest");
-        // Exception 4: a clock that was ahead has made messages expire. Only the daily comparison may bring them back.
+        // Exception 3: a clock that was ahead has made messages expire. Only the daily comparison may bring them back.
         let may_expire_early = keeps[0] == "1h"
             && self
                 .steps
@@ -70,7 +70,7 @@ impl Ledger<'_> {
             .map(|copy| (copy.date, copy.id))
             .chain(peer.rows.iter().map(|(id, row)| (row.date, *id)));
         let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
-        // Exception 4: a correction can move a hole out of the retention, and the server then stops asking for it.
+        // Exception 3: a correction can move a hole out of the retention, and the server then stops asking for it.
         let is_asked = |date: &u64| *date >= floor[0] || !self.has_wrong_clock();
         let ends_hole = |id| own.holes[0].get(&id).is_some_and(is_asked);
         for (&id, row) in peer

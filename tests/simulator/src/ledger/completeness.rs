@@ -1,38 +1,35 @@
-//! Nothing is missing without a notice, and no notice is without a reason.
+//! Promises 1, 4 and 5: nothing is missing without a notice, and no notice replaces a stored message.
 //!
-//! The exceptions have the numbers of the section "Properties" in `spec/history.md`.
+//! The promises and the exceptions have the numbers of the section "Properties" in `spec/history.md`.
 
 use std::collections::BTreeSet;
 
-use super::{Accepted, Gap, Ledger, Message, Reader, Receipt, Violation};
+use super::{Accepted, Delivery, Ledger, Message, Reader, Receipt, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, MILLISECOND, SKEW_MAX, Step, Time};
 
 impl Reader {
-    fn got(&self) -> BTreeSet<usize> {
+    pub(super) fn got(&self) -> BTreeSet<usize> {
         self.deliveries
             .iter()
             .map(|delivery| delivery.message)
             .collect()
     }
 
-    /// Exception 3: the id or cursor of a late message does not show that the reader has a newer, evicted one.
-    fn follows_late_message(&self, gap: &Gap) -> bool {
-        let before = &self.deliveries[..gap.place];
-        self.setup.kind.resumes_by_date()
-            && before.last().is_some_and(|last| {
-                last.at < self.connection.1 && before.iter().any(|other| other.date > last.date)
-            })
+    /// Whether a message is from before the first replay of a member that has not asked for all messages.
+    pub(super) fn starts_after(&self, copy: &Accepted) -> bool {
+        matches!(self.setup.kind, Kind::Usual | Kind::Newest)
+            && self.first_caught_up.is_none_or(|at| copy.at() <= at)
     }
 
-    fn reads(&self, channel: usize) -> bool {
+    pub(super) fn reads(&self, channel: usize) -> bool {
         channel == self.setup.channel || self.setup.kind.is_feed() && self.setup.key != Key::Guest
     }
 
     fn receipts<'a>(&self, copy: &'a Accepted) -> impl Iterator<Item = &'a Receipt> {
         copy.receipts
             .iter()
-            .filter(|receipt| receipt.server == self.setup.server && !receipt.is_forgotten)
+            .filter(|receipt| receipt.server == self.setup.server && !receipt.is_forgotten())
     }
 }
 
@@ -46,7 +43,7 @@ impl Ledger<'_> {
     fn is_owed_anything(&self, reader: &Reader) -> bool {
         let (setup, (_, connected_at)) = (reader.setup, reader.connection);
         let is_revoked = setup.key == Key::Revocable && self.revoked_at.is_some();
-        // Exception 5: an export has no notices. It must agree with the pages instead.
+        // Exception 4: an export has no notices. It must agree with the pages instead.
         connected_at > 0 && !is_revoked && !matches!(setup.kind, Kind::Export | Kind::SendOnly)
     }
 
@@ -59,7 +56,7 @@ impl Ledger<'_> {
         let earlier = self
             .messages
             .iter()
-            .filter(|other| other.channel == message.channel && !other.may_be_deleted)
+            .filter(|other| other.channel == message.channel && !other.may_be_deleted())
             .flat_map(|other| &other.copies);
         let receipts = earlier
             .flat_map(|other| &other.receipts)
@@ -76,22 +73,14 @@ impl Ledger<'_> {
         coverage: &mut Coverage,
     ) -> Result<(), Violation> {
         let setup = reader.setup;
-        if !self.is_owed_anything(reader) {
-            return Ok(());
-        }
-        if !reader.is_caught_up {
+        if self.is_owed_anything(reader) && !reader.is_caught_up {
             return reader.violates("every replay ends", "still waits".to_owned());
         }
         let (got, is_calm) = (
             reader.got(),
             self.is_calm_until(Time::MAX) && !reader.has_moved,
         );
-        let mut lacks_any = false;
         for (number, message) in self.messages.iter().enumerate() {
-            // Exception 2: a server cannot know that a lost message was a second copy.
-            lacks_any |= reader.reads(message.channel)
-                && message.copies.len() > 1
-                && !self.keeps_all(setup.server, message.channel);
             if got.contains(&number) || !reader.reads(message.channel) || message.copies.is_empty()
             {
                 continue;
@@ -100,13 +89,13 @@ impl Ledger<'_> {
             let is_own = message
                 .sender
                 .is_some_and(|(sender, _)| std::ptr::eq(&self.readers[sender], reader));
-            lacks_any |= !is_archived || !self.is_single();
-            if message.may_be_deleted || is_own {
+            if is_own || setup.kind == Kind::Export {
                 continue;
             }
             let mut receipts = message.copies.iter().flat_map(|copy| reader.receipts(copy));
             if is_archived
                 && setup.kind == Kind::Pages
+                && !message.may_be_deleted()
                 && self.is_auditor(reader)
                 && receipts
                     .any(|receipt| receipt.is_promised && !self.may_be_destroyed(number, receipt))
@@ -123,11 +112,7 @@ impl Ledger<'_> {
             else {
                 continue;
             };
-            if !message
-                .copies
-                .iter()
-                .any(|copy| self.has_notice(reader, message, copy))
-            {
+            if !self.has_notice(reader, message) {
                 return reader.violates(
                     "a missing message causes a gap notice",
                     format!("lacks m{number} ({})", copy.id),
@@ -136,6 +121,7 @@ impl Ledger<'_> {
             coverage.count_state(Rare::LossIsReported);
             if is_calm
                 && is_archived
+                && !message.may_be_deleted()
                 && (self.is_single() || self.is_replicated(reader, message, copy))
             {
                 return reader.violates(
@@ -144,113 +130,98 @@ impl Ledger<'_> {
                 );
             }
         }
-        // Exception 8: with a prefix, a server without its peers cannot know all channels. After a peer has reported a
-        // loss, the server cannot know whether all of those messages have arrived.
-        let knows_all =
-            self.is_single() || setup.kind != Kind::FeedOfPrefix && !self.has_loss_on_link;
-        let is_needless =
-            |gap: &Gap| self.is_calm_until(gap.at) && !self.may_be_unsure(reader, gap);
-        if knows_all
-            && !lacks_any
-            && !reader.has_moved
-            && reader.gaps.first().is_some_and(is_needless)
-        {
-            return reader.violates(
-                "a server that lacks nothing reports no gap",
-                "lacks nothing".to_owned(),
-            );
-        }
         Ok(())
     }
 
-    /// Whether the limits of its window can keep a server from knowing that a reader's first gap is needless.
-    fn may_be_unsure(&self, reader: &Reader, gap: &Gap) -> bool {
-        let (limits, channel) = (self.setup.limits, reader.setup.channel);
-        let may_forget_channel = limits.history_bytes < 1 << 20; // Exception 8
-        let messages = self.messages.iter().filter(|it| it.channel == channel);
-        let may_evict =
-            messages.count() > limits.window || limits.channel_bytes < self.bytes as u64;
-        may_forget_channel
-            || may_evict
-                && (self.knows_only_newest_loss(reader, gap)
-                    || reader.follows_late_message(gap)
-                    || self.resumes_after_deletion(reader, gap)
-                    || self.follows_forgotten_run(reader, gap))
+    /// When a message last arrived at the reader's server. A copy from repair has no receipt.
+    pub(super) fn arrival(&self, reader: &Reader, message: usize) -> Option<Time> {
+        let receipts = self.messages[message]
+            .copies
+            .iter()
+            .flat_map(|copy| reader.receipts(copy));
+        receipts.map(|receipt| receipt.at).max()
     }
 
-    /// Exception 6: unless an archive has them, a server does not know whether messages preceded an evicted one.
-    fn knows_only_newest_loss(&self, reader: &Reader, gap: &Gap) -> bool {
-        // A joiner still gets a message that is evicted while it waits for a peer, or for the refill of the window.
-        let has_waited = reader.deliveries.iter().any(|delivery| {
-            let mut copies = self.messages[delivery.message].copies.iter();
-            copies.any(|copy| (delivery.connected_at..gap.at).contains(&copy.at()))
+    /// When the reader passed the place of a message. It got a later message of that origin then, or it had been
+    /// up to date for a while with a server that had the message.
+    fn passed_at(&self, reader: &Reader, message: &Message, copy: &Accepted) -> Option<Time> {
+        let mut places = self.places_of(reader, message, copy);
+        let next = places
+            .find(|(_, is_later)| *is_later)
+            .map(|(place, _)| reader.deliveries[place].at);
+        let mut proofs = reader.up_to_date.iter();
+        let proof = proofs.find(|proof| {
+            copy.receipts.iter().any(|receipt| {
+                receipt.server == proof.connection.0
+                    && receipt.at < proof.until
+                    && !receipt.is_forgotten_at(proof.at)
+            }) && !self.has_step_at(proof.connection.0, Action::Overlap)
         });
-        let is_at_start = reader.gaps.iter().all(|gap| gap.place == 0);
-        match self.setup.servers[reader.setup.server].keep[reader.setup.channel] {
-            "" => is_at_start && !self.is_single(),
-            "latest" => {
-                self.setup.limits.channel_bytes < self.bytes as u64
-                    || is_at_start && (!self.is_single() || has_waited)
-            }
-            _ => false,
-        }
-    }
-
-    /// Exception 8: a deleted id does not show that a poller has the evicted messages of another origin (V2.2).
-    fn resumes_after_deletion(&self, reader: &Reader, gap: &Gap) -> bool {
-        let before = &reader.deliveries[..gap.place];
-        reader.setup.kind == Kind::Poller
-            && before.last().is_some_and(|last| {
-                self.messages[last.message].may_be_deleted
-                    && before.iter().any(|it| it.id.origin != last.id.origin)
-            })
-    }
-
-    /// Exception 7: a member resumes with an announcement of an earlier run that has left no message on the channel.
-    fn follows_forgotten_run(&self, reader: &Reader, gap: &Gap) -> bool {
-        let is_left = |it: &&Message| it.channel == reader.setup.channel && !it.may_be_deleted;
-        let mut left = self
-            .messages
-            .iter()
-            .filter(is_left)
-            .flat_map(|it| &it.copies);
-        let mut copies = self
-            .messages
-            .iter()
-            .filter(|it| it.channel == reader.setup.channel)
-            .flat_map(|it| &it.copies);
-        let mut earlier = self.steps.iter().filter(|step| step.at < gap.at);
-        earlier.any(|step| step.action == Action::Restart && step.target == reader.setup.server)
-            && gap.after.is_some_and(|id| {
-                copies.all(|copy| copy.id != id) && left.all(|copy| copy.id.origin != id.origin)
-            })
+        next.into_iter().chain(proof.map(|proof| proof.at)).min()
     }
 
     /// Whether a reader must get a message, or else a notice.
     fn is_owed(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
         let setup = reader.setup;
-        // Exception 1
-        if copy.receipts.iter().all(|receipt| receipt.is_forgotten) {
+        let Some(passed_at) = self
+            .passed_at(reader, message, copy)
+            .or(self.is_owed_anything(reader).then_some(Time::MAX))
+        else {
             return false;
+        };
+        // Exception 1
+        let is_forgotten = copy
+            .receipts
+            .iter()
+            .all(|receipt| receipt.is_forgotten_at(passed_at));
+        if is_forgotten
+            || reader.starts_after(copy)
+            || message.deleted_at.is_some_and(|at| at <= passed_at)
+        {
+            return false;
+        }
+        // Exception 3: the start of such a member is a date, and clocks differ.
+        let began = reader.first_caught_up.unwrap_or_default();
+        let skew = self
+            .setup
+            .servers
+            .iter()
+            .map(|server| server.skew)
+            .max()
+            .unwrap_or(0);
+        let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
+            || copy.date > EPOCH + began + skew + MILLISECOND;
+        // Any other selection by date affects only a replay, and only its start.
+        let is_replaced = setup.kind == Kind::Pages
+            && self.setup.servers[setup.server].keep[message.channel] == "latest";
+        if self.is_live(reader, copy)
+            || is_after_start && !is_replaced && self.is_within_connection(reader, message, copy)
+        {
+            return true;
         }
         if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
             return false;
         }
-        // Exception 4: by its date, the message had expired before it was sent.
+        // Exception 3: by its date, the message had expired before it was sent.
         if self.may_trust_wrong_clock
             && self.setup.servers[setup.server].keep[message.channel] == "1h"
             && copy.date + HOUR < EPOCH + copy.at()
         {
             return false;
         }
-        let began = reader.first_caught_up.unwrap_or_default();
         let clock_faults = self
             .steps
             .iter()
             .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
         let has_second_fault = clock_faults.count() > 1;
-        // Exception 4: a server that trusts a wrong clock corrects right dates when that error returns.
-        let may_be_backdated = self.may_trust_wrong_clock && has_second_fault;
+        // Exception 3: a server that trusts a wrong clock corrects right dates when that error returns.
+        let is_behind = |step: &Step| {
+            step.action == Action::ClockBehind
+                && copy.at() <= step.at + step.lasts
+                && step.at <= passed_at
+        };
+        let may_be_backdated =
+            self.may_trust_wrong_clock && has_second_fault && self.steps.iter().any(is_behind);
         if setup.key == Key::Guest && may_be_backdated && Some(copy.at()) < self.audit_at {
             return false;
         }
@@ -258,100 +229,144 @@ impl Ledger<'_> {
             .deliveries
             .first()
             .is_some_and(|first| Some(first.at) < self.audit_at);
+        // A member keeps the start of its first replay, and a poller's position follows its messages.
+        let dated_at = if setup.kind == Kind::Poller {
+            passed_at
+        } else {
+            began
+        };
+        let has_wrong_date = reader.has_wrong_date && self.has_wrong_clock_before(dated_at);
         let has_vague_position = (may_be_backdated
-            || (has_second_fault || self.may_trust_wrong_clock) && reader.has_wrong_date)
+            || (has_second_fault || self.may_trust_wrong_clock) && has_wrong_date)
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {
-            Kind::Everything => true,
-            // Exception 4: a position from one wrong clock looks right under the next.
-            Kind::Usual | Kind::Newest | Kind::Poller | Kind::FeedOfNames | Kind::FeedOfPrefix
-                if has_vague_position =>
-            {
-                false
-            }
-            // Exception 4
+            Kind::Everything | Kind::FeedOfNames | Kind::FeedOfPrefix => true,
+            // Exception 3: a position from one wrong clock looks right under the next.
+            Kind::Usual | Kind::Newest | Kind::Poller if has_vague_position => false,
+            // Exception 3
             Kind::Usual | Kind::Newest => {
-                copy.at() > began + SKEW_MAX + SECOND && !copy.is_misdated()
+                is_after_start
+                    && !(copy.is_misdated() && self.has_wrong_clock_before(began + SKEW_MAX))
             }
-            Kind::Poller | Kind::FeedOfNames | Kind::FeedOfPrefix => {
-                // Exception 3
-                let arrival = reader.receipts(copy).map(|receipt| receipt.at).max();
-                let resumed_after = reader
-                    .deliveries
-                    .iter()
-                    .filter(|passed| passed.date >= copy.date && passed.at <= reader.connection.1);
-                // A copy from repair has no receipt. Only another reader of the server shows that it has arrived.
-                let is_copied = || {
-                    let mut deliveries = self.readers.iter().flat_map(|other| &other.deliveries);
-                    deliveries.any(|other| {
-                        other.server == setup.server
-                            && other.id == copy.id
-                            && self.channel_of(other.message) == message.channel
-                    })
-                };
-                let follows_copy = resumed_after.clone().any(|passed| {
-                    passed.server == setup.server
-                        && arrival.map_or_else(is_copied, |at| at >= passed.at)
-                });
-                let mut passed = resumed_after
-                    .flat_map(|passed| &self.messages[passed.message].copies)
-                    .flat_map(|passed| &passed.receipts);
-                let is_late = passed.any(|passed| {
-                    passed.server == setup.server
-                        && (arrival.is_none_or(|at| at >= passed.at)
-                            || self.has_step(|action| action == Action::Overlap))
-                });
-                // After a gap, a feed without messages gets the current time as its cursor.
-                let is_late = is_late
-                    || follows_copy
-                    || setup.kind.is_feed() && self.follows_deleted_message(reader, copy)
-                    || setup.kind.is_feed()
-                        && reader.gaps.iter().any(|gap| {
-                            copy.date <= EPOCH + gap.at + self.setup.servers[setup.server].skew
-                                && gap.at <= copy.at()
-                                && arrival.is_none_or(|at| at < reader.connection.1)
-                        });
-                (self.is_single() || !is_late) && !copy.is_misdated()
-            }
-            Kind::Pages => {
-                // Pages end where the retention does, and show a hole only before a message.
-                let may_have_expired = match self.setup.servers[setup.server].keep[message.channel]
-                {
-                    "" => false,
-                    "latest" => true,
-                    _ if self.may_have_been_displaced(reader, copy) => true,
-                    "1h" => copy.at() + HOUR < began + 2 * SKEW_MAX || self.has_wrong_clock(),
-                    _ => {
-                        self.may_trust_wrong_clock
-                            || self.has_wrong_clock() && !self.is_auditor(reader)
-                    }
-                };
-                !may_have_expired
-                    && (self.is_auditor(reader)
-                        && reader
-                            .deliveries
-                            .last()
-                            .is_some_and(|last| last.date > copy.date)
-                        || self
-                            .places_of(reader, message, copy)
-                            .any(|(_, is_later)| is_later))
-            }
+            Kind::Poller => !copy.is_misdated() && !self.follows_returned_id(reader, copy),
+            Kind::Pages => self.is_on_pages(reader, message, copy, passed_at < Time::MAX),
             Kind::SendOnly | Kind::Export => false,
         }
     }
 
-    /// Exception 3: a feed's cursor can be that of a newer message which was deleted before the feed got it.
-    fn follows_deleted_message(&self, reader: &Reader, copy: &Accepted) -> bool {
-        let arrival = reader.receipts(copy).map(|receipt| receipt.at).max();
-        let deleted = self.messages.iter().filter(|it| it.may_be_deleted);
-        let mut newer = deleted
-            .filter(|it| reader.reads(it.channel))
-            .flat_map(|it| &it.copies)
-            .filter(|other| other.date >= copy.date)
-            .flat_map(|other| reader.receipts(other));
-        reader.first_caught_up < arrival
-            && newer.any(|other| Some(other.at) < arrival && other.at < reader.connection.1)
+    /// Pages end where the retention does, and show a hole only before a message.
+    fn is_on_pages(
+        &self,
+        pages: &Reader,
+        message: &Message,
+        copy: &Accepted,
+        has_arrived: bool,
+    ) -> bool {
+        let (server, read_at) = pages.connection;
+        let keep = self.setup.servers[server].keep[message.channel];
+        let is_ahead = |step: &Step| {
+            (step.action, step.target) == (Action::ClockAhead, server) && step.at <= read_at
+        };
+        // Exception 3
+        let may_be_old = Some(copy.at()) < self.audit_at
+            && (self.may_trust_wrong_clock && self.has_wrong_clock_before(read_at)
+                || copy.is_misdated()
+                || self.steps.iter().any(is_ahead));
+        let may_have_expired = match keep {
+            "" => false,
+            "latest" => true,
+            _ if self.may_have_been_displaced(pages, copy) => true,
+            "1h" => may_be_old || copy.at() + HOUR < read_at + 2 * SKEW_MAX,
+            _ => {
+                may_be_old
+                    && (self.may_trust_wrong_clock || !self.is_auditor(pages) && keep == "1y")
+            }
+        };
+        let is_later =
+            |last: &Delivery| (copy.date + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
+        let has_later = self
+            .places_of(pages, message, copy)
+            .any(|(_, is_later)| is_later)
+            || (has_arrived || self.is_auditor(pages))
+                && !copy.is_misdated()
+                && pages.deliveries.last().is_some_and(is_later);
+        let is_stored = copy.receipts.iter().any(|receipt| {
+            receipt.server == server
+                && receipt.at < read_at
+                && !receipt.is_forgotten_at(read_at)
+                && receipt.is_kept
+                && self.bytes < self.backlog_limit()
+                && self.is_healthy(server, receipt.at, read_at)
+        });
+        !may_have_expired && (has_later || is_stored) || self.is_newest(pages, message, copy)
+    }
+
+    /// Whether a message has arrived at a server while a member without limits on its key was up to date there.
+    fn is_live(&self, reader: &Reader, copy: &Accepted) -> bool {
+        let first = copy.receipts[0];
+        let mut spans = reader.up_to_date.windows(2);
+        reader.setup.key != Key::Guest
+            && !self.has_step_at(first.server, Action::Overlap)
+            && spans.any(|span| {
+                span[0].connection == span[1].connection
+                    && span[0].connection.0 == first.server
+                    && (span[0].at..span[1].until).contains(&first.at)
+            })
+    }
+
+    /// Whether a message is the newest one that the server of some pages has, and nothing can have removed it.
+    fn is_newest(&self, pages: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let (server, read_at) = pages.connection;
+        let is_there = |receipt: &Receipt| receipt.server == server && receipt.at < read_at;
+        let Some(receipt) = copy.receipts.iter().rfind(|receipt| is_there(receipt)) else {
+            return false;
+        };
+        let mut others = self
+            .messages
+            .iter()
+            .filter(|other| other.channel == message.channel)
+            .flat_map(|other| &other.copies);
+        let is_in_audit = self.audit_at.is_some_and(|at| at <= copy.at());
+        let is_later = |other: &Accepted| {
+            other.id != copy.id
+                && other.at() <= read_at
+                && (self.has_copies(server, read_at) || other.receipts.iter().any(is_there))
+                && (other.at() > copy.at()
+                    || other.date >= copy.date && !(is_in_audit && other.is_misdated()))
+        };
+        let limits = self.setup.limits;
+        let keep = self.setup.servers[server].keep[message.channel];
+        let is_safe = (self.is_healthy(server, receipt.at, read_at)
+            || self.has_kept_running(server, receipt.at, read_at))
+            && !receipt.is_forgotten_at(read_at)
+            && (!matches!(keep, "1h" | "1y") || !self.has_wrong_clock_before(read_at))
+            && (keep.is_empty() || limits.archive_bytes.is_none())
+            && (message.bytes < 1000 || limits.channel_bytes > 1 << 20)
+            && limits.history_bytes > 1 << 20;
+        (is_in_audit || is_safe) && read_at < receipt.at + HOUR / 4 && !others.any(is_later)
+    }
+
+    /// Whether one connection has brought the reader both an earlier and a later message of the same origin.
+    fn is_within_connection(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let connections = |is_later| {
+            let places = self
+                .places_of(reader, message, copy)
+                .filter(|(_, other)| *other == is_later);
+            BTreeSet::from_iter(places.map(|(place, _)| reader.deliveries[place].connected_at))
+        };
+        !connections(false).is_disjoint(&connections(true))
+    }
+
+    /// Exception 2: a poller has resumed with the id of a newer message, which its server has lost and got back.
+    fn follows_returned_id(&self, reader: &Reader, copy: &Accepted) -> bool {
+        reader.deliveries.iter().any(|passed| {
+            passed.date >= copy.date
+                && passed.at < reader.connection.1
+                && self
+                    .arrival(reader, passed.message)
+                    .is_none_or(|at| at > passed.at)
+        })
     }
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.
@@ -377,13 +392,20 @@ impl Ledger<'_> {
     }
 
     /// Whether a notice came after the message was sent, and before the reader passed its place. Pages are read backwards.
-    fn has_notice(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+    pub(super) fn has_notice(&self, reader: &Reader, message: &Message) -> bool {
+        message
+            .copies
+            .iter()
+            .any(|copy| self.has_notice_of(reader, message, copy))
+    }
+
+    fn has_notice_of(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
         let mut places = self.places_of(reader, message, copy);
         let allowed = match reader.setup.kind == Kind::Pages {
-            // Exception 4: the loss of an earlier run has the date of the next start.
+            // Exception 3: the loss of an earlier run has the date of the next start.
             is_pages
                 if self.may_trust_wrong_clock
-                    && (is_pages || reader.setup.kind.resumes_by_date()) =>
+                    && (is_pages || reader.setup.kind == Kind::Poller) =>
             {
                 0..=usize::MAX
             }
@@ -416,12 +438,30 @@ impl Ledger<'_> {
         };
         for pages in auditors().filter(|reader| reader.setup.kind == Kind::Pages) {
             let (server, channel, shown) = (pages.setup.server, pages.setup.channel, pages.got());
-            if !self.keeps_all(server, channel) {
-                continue;
-            }
-            for other in
-                auditors().filter(|other| other.setup.server == server && other.reads(channel))
-            {
+            let keep = self.setup.servers[server].keep[channel];
+            let is_archived = !matches!(keep, "" | "latest");
+            let is_compared = |other: &&Reader| {
+                other.setup.server == server
+                    && other.reads(channel)
+                    && (self.keeps_all(server, channel)
+                        || is_archived && other.setup.kind == Kind::Export)
+            };
+            for other in auditors().filter(is_compared) {
+                let is_current = |row: &&Delivery| {
+                    keep == "forever" || EPOCH + row.at + 2 * SKEW_MAX < row.date + HOUR
+                };
+                if other.setup.kind == Kind::Export
+                    && self.setup.limits.archive_bytes.is_none()
+                    && let Some(row) =
+                        other.deliveries.iter().filter(is_current).find(|row| {
+                            !shown.contains(&row.message) && !pages.stubs.contains(&row.id)
+                        })
+                {
+                    return pages.violates(
+                        "all kinds of reader agree",
+                        format!("lacks m{}, which the export shows", row.message),
+                    );
+                }
                 // A message that a peer has supplied only during the replay may be covered by a notice instead.
                 let was_there = |number: &&usize| {
                     other.gaps.is_empty()

@@ -30,6 +30,7 @@ impl Ledger<'_> {
 
     /// A server may have lost everything that it has learned from a time on.
     pub(crate) fn forget(&mut self, server: usize, since: Time, amnesia: Amnesia) {
+        let now = self.steps.last().map_or(0, |step| step.at);
         for copy in self
             .messages
             .iter_mut()
@@ -40,7 +41,9 @@ impl Ledger<'_> {
                 .iter_mut()
                 .filter(|receipt| receipt.server == server && receipt.at >= since)
             {
-                receipt.is_forgotten |= amnesia == Amnesia::Disk || !receipt.is_promised;
+                if amnesia == Amnesia::Disk || !receipt.is_promised {
+                    receipt.forgotten_at.get_or_insert(now);
+                }
             }
             if let Some(deleted) = &mut copy.deleted {
                 deleted.is_forgotten |=
@@ -79,6 +82,44 @@ impl Ledger<'_> {
         let limits = self.setup.limits;
         let may_lag = limits.outbox < self.bytes || limits.history_bytes < 1 << 20;
         self.is_calm_until(Time::MAX) && !may_lag && !self.has_step(|action| action >= Action::Quit)
+    }
+
+    /// Whether a server could write and read its archive between two times. A writer needs a minute to recover.
+    pub(super) fn is_healthy(&self, server: usize, from: Time, until: Time) -> bool {
+        use Action::{Damage, FullDisk, Overlap, SlowDisk, StalledDisk, ToggleKeep};
+        let mut earlier = self
+            .steps
+            .iter()
+            .filter(|step| step.target == server && step.at <= until);
+        !earlier.any(|step| {
+            matches!(step.action, Damage | ToggleKeep)
+                || matches!(step.action, FullDisk | SlowDisk | StalledDisk | Overlap)
+                    && from <= step.at + step.lasts + 61 * SECOND
+        })
+    }
+
+    /// Whether one process has served all clients of a server between two times.
+    pub(super) fn has_kept_running(&self, server: usize, from: Time, until: Time) -> bool {
+        use Action::{
+            Crash, Damage, Downgrade, Overlap, PowerCut, Restart, Restore, ToggleKeep, Wipe,
+        };
+        let mut earlier = self
+            .steps
+            .iter()
+            .filter(|step| step.target == server && step.at <= until);
+        !earlier.any(|step| {
+            step.action == Damage
+                || step.action == Overlap && from <= step.at + step.lasts + SECOND
+                || matches!(
+                    step.action,
+                    Crash | Downgrade | PowerCut | Restart | Restore | ToggleKeep | Wipe
+                ) && from <= step.at
+        })
+    }
+
+    pub(super) fn has_wrong_clock_before(&self, time: Time) -> bool {
+        let mut earlier = self.steps.iter().filter(|step| step.at <= time);
+        earlier.any(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind))
     }
 
     pub(super) fn has_wrong_clock_at(&self, time: Time) -> bool {
@@ -121,6 +162,10 @@ impl Ledger<'_> {
             })
     }
 
+    pub(super) fn has_copies(&self, server: usize, time: Time) -> bool {
+        self.first_copies.get(&server).is_some_and(|at| *at <= time)
+    }
+
     pub(crate) fn overlaps(&self, server: usize) -> usize {
         self.steps
             .iter()
@@ -129,7 +174,7 @@ impl Ledger<'_> {
     }
 
     /// Whether all messages pass through one process at a time.
-    pub(super) fn is_single(&self) -> bool {
+    pub(crate) fn is_single(&self) -> bool {
         self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
     }
 
@@ -153,14 +198,14 @@ impl Ledger<'_> {
         let lasting = self
             .messages
             .iter()
-            .filter(|message| !message.may_be_deleted && self.keeps_all(server, message.channel));
+            .filter(|message| !message.may_be_deleted() && self.keeps_all(server, message.channel));
         let has_message = lasting
             .flat_map(|message| &message.copies)
             .flat_map(|copy| &copy.receipts)
             .any(|receipt| {
                 receipt.server == server
                     && receipt.is_kept
-                    && !receipt.is_forgotten
+                    && !receipt.is_forgotten()
                     && receipt.at + 2 * SECOND < now
             });
         // A successor that crashes before it gets the file has stored nothing.
@@ -168,7 +213,7 @@ impl Ledger<'_> {
         self.may_trust_wrong_clock |= may_lose_time || may_lack_file || !has_message;
     }
 
-    /// Exception 4: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.
+    /// Exception 3: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.
     pub(crate) fn note_restore(&mut self, server: usize, now: Time) {
         let mut steps = self.steps.iter();
         let backup = steps.rfind(|step| step.action == Action::Backup && step.target == server);
@@ -176,12 +221,12 @@ impl Ledger<'_> {
             .is_some_and(|backup| backup.at + HOUR < now && self.has_wrong_clock_at(backup.at));
     }
 
-    /// Exception 4: an idle server stores its time only when it stops. Without that record, idle time looks like downtime.
+    /// Exception 3: an idle server stores its time only when it stops. Without that record, idle time looks like downtime.
     pub(crate) fn note_lost_time(&mut self, server: usize, now: Time) {
         let copies = self.messages.iter().flat_map(|message| &message.copies);
         let mut receipts = copies.flat_map(|copy| &copy.receipts);
         let is_recent = |receipt: &Receipt| {
-            receipt.server == server && !receipt.is_forgotten && now < receipt.at + HOUR
+            receipt.server == server && !receipt.is_forgotten() && now < receipt.at + HOUR
         };
         if HOUR < now && !receipts.any(is_recent) {
             self.long_downtimes.push(server);

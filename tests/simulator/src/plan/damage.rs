@@ -1,4 +1,4 @@
-//! Adds damaged files to three of ten plans.
+//! Adds damaged files to three of ten plans, and files of an earlier version to another one.
 
 use fastrand::Rng;
 
@@ -18,6 +18,7 @@ impl Plan {
             9 => Action::Damage,
             7 if self.setup.has_all_disk_faults() => Action::DamagePayload,
             4 if self.setup.has_all_disk_faults() => Action::DamageLog,
+            1 if self.setup.has_all_disk_faults() => Action::Downgrade,
             _ => return self,
         };
         let mut rng = Rng::with_seed(!self.setup.seed);
@@ -50,6 +51,14 @@ impl Plan {
                     ..step
                 };
                 self.steps.insert(index, post);
+            } else if action == Action::Downgrade {
+                let action = [Action::FullDisk, Action::PowerCut, Action::Post][below(3)];
+                // The disk is full before the start, and the power fails after it.
+                let at = step.at + u64::from(action != Action::FullDisk);
+                self.steps.insert(index + 1, Step { action, at, ..step });
+                self.steps[index + 2..]
+                    .iter_mut()
+                    .for_each(|later| later.at += 1);
             } else if action == Action::DamagePayload {
                 let earlier = below(index + 1);
                 let post = Step {

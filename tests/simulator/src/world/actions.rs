@@ -112,6 +112,7 @@ impl World<'_> {
             Action::Damage => self.damage(step),
             Action::DamagePayload => self.damage_payload(step),
             Action::DamageLog => self.damage_log(step),
+            Action::Downgrade => self.downgrade(step),
             Action::ToggleKeep => {
                 self.restart(target, self.now());
                 self.servers[target].is_keep_off ^= true;

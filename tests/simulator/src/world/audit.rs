@@ -30,7 +30,7 @@ impl World<'_> {
             65 * SECOND
         });
         self.await_suspended_probes();
-        // Exception 4: dates that are far ahead stay on their server until the clock is confirmed.
+        // Exception 3: dates that are far ahead stay on their server until the clock is confirmed.
         let unaided = match self.ledger.may_trust_wrong_clock {
             true => Ok(()),
             false => {
@@ -136,6 +136,7 @@ impl World<'_> {
             .any(|process| process.inspect(has_copies) == Some(true));
         self.count(Rare::CopiesAreStored, has_copies);
         self.ledger.judge(&mut self.coverage)?;
+        self.coverage.findings = self.ledger.plant_faults();
         unaided.and_then(|()| self.compare_archives())
     }
 

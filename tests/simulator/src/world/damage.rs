@@ -60,7 +60,7 @@ impl World<'_> {
             .flatten();
         file.write_all_at(&bytes, offset)
             .expect("the file is writable");
-        // Exception 4
+        // Exception 3
         self.ledger.may_trust_wrong_clock |= time.is_some() && stored_time(&path) != time;
         let moment = ["while it runs", "during a restart", "after a restart"][usize::from(moment)];
         self.tell(Detail::Steps, || {

@@ -364,6 +364,12 @@ impl World<'_> {
             number_in(&frame.payload),
         );
         self.ledger.has_loss_on_link |= frame.payload.ends_with(b"]}}"); // V5.3
+        if frame.payload.starts_with(b"{")
+            && frame.payload.windows(8).any(|word| word == br#""copies""#)
+        {
+            let (server, now) = (self.processes[index].server, self.now());
+            self.ledger.first_copies.entry(server).or_insert(now);
+        }
         let process = &mut self.processes[index];
         let before = process.inspect(Node::stats).unwrap_or_default();
         process.queue(NodeEvent::Frame {
@@ -400,7 +406,7 @@ impl World<'_> {
             server,
             at: self.now(),
             is_kept: !keep.is_empty() && !is_keep_off,
-            is_forgotten: false,
+            forgotten_at: None,
             is_promised: false,
         }
     }

@@ -39,6 +39,8 @@ pub(crate) struct Queue {
     has_deferred: AtomicBool,
     /// The node's stamps after its shutdown.
     pub(crate) last_stamps: Mutex<Option<String>>,
+    /// When a read has last waited long for a commit.
+    pub(crate) slow_at: Mutex<Option<Instant>>,
     pub(crate) inbox: Inbox,
     pub(crate) machine: Machine,
 }

@@ -26,6 +26,9 @@ use crate::inbox::{Inbox, NodeThread};
 /// How long a read waits for the messages that the archive does not have yet.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// A read that waits this long shows that the disk is slow.
+const SLOW_COMMIT: Duration = Duration::from_millis(100);
+
 /// A payload that is stored apart from its message.
 #[derive(Debug)]
 pub(crate) enum Payload {
@@ -230,7 +233,13 @@ pub(crate) fn flush(queue: &Queue, channel: &str, waited: Duration) -> Progress 
     if queue.has_saved(|name| channel.is_empty() || name == channel) {
         return Progress::End;
     }
-    let timeout = FLUSH_TIMEOUT.saturating_sub(waited);
+    // A request can also have waited for memory, which says nothing about the disk.
+    let is_slow = lock(&queue.slow_at).is_some_and(|at| at + waited >= queue.machine.now());
+    let timeout = FLUSH_TIMEOUT.saturating_sub(if is_slow { waited } else { Duration::ZERO });
+    // Each wait that is given up leaves a waiter in the queue.
+    if timeout < SLOW_COMMIT && !queue.has_failed() {
+        return Progress::Behind;
+    }
     await_commit(queue, &queue.commit(Some(channel)), timeout)
 }
 
@@ -257,7 +266,12 @@ pub(crate) fn flush_feed(queue: &Queue, fetch: &Fetch) -> Progress {
 }
 
 fn await_commit(queue: &Queue, commit: &Receiver<()>, timeout: Duration) -> Progress {
-    match queue.machine.receive(commit, timeout) {
+    let start = queue.machine.now();
+    let result = queue.machine.receive(commit, timeout);
+    if result == Err(RecvTimeoutError::Timeout) || start + SLOW_COMMIT <= queue.machine.now() {
+        *lock(&queue.slow_at) = Some(queue.machine.now());
+    }
+    match result {
         Ok(()) => Progress::End,
         Err(RecvTimeoutError::Timeout) => Progress::Behind,
         Err(RecvTimeoutError::Disconnected) => Progress::Failed,

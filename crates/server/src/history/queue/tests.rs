@@ -207,3 +207,10 @@ fn reads_that_have_queued_together_wait_for_the_disk_only_once() {
     }
     assert_eq!(elapsed(), Duration::from_secs(2));
 }
+
+#[test]
+fn a_read_that_has_waited_for_memory_still_waits_for_the_disk() {
+    let (queue, stopwatch) = behind_a_slow_disk();
+    flush(&queue, "room", Duration::from_secs(60));
+    assert_eq!(*stopwatch.0.lock().unwrap(), Duration::from_secs(2));
+}

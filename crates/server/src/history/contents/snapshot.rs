@@ -159,6 +159,10 @@ impl Snapshot<'_> {
     fn complete(&self, original: Option<&Connection>) -> Result<Copied, Trouble> {
         let copy = connect(Path::new(&self.uri_of_copy()))?;
         copy.execute_batch("PRAGMA temp_store = MEMORY")?;
+        // The server continues after its backup, so feeds need a gap notice after a restore (Z3.6).
+        if copy.table_exists(None, "arrival")? {
+            copy.execute("UPDATE arrival SET last_entry = NULL", [])?;
+        }
         let mut copied = Copied::default();
         if archive::exists(&copy)? {
             let transaction = copy.unchecked_transaction()?;

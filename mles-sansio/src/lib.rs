@@ -276,7 +276,9 @@ pub mod history;
 pub mod internal {
     /// Alerts that replace each other.
     pub mod sequence {
-        pub use crate::alert::sequence::{Search, State, TAG_PREFIX, Version, substitute};
+        pub use crate::alert::sequence::{
+            Search, State, TAG_PREFIX, Version, implicit_id, public_id,
+        };
     }
     pub use crate::api::parse_stored_sent;
     pub use crate::history::view::{

@@ -30,7 +30,7 @@ def setUpModule():
 
 def content(event):
     """The fields of an event that its sender has chosen."""
-    return {name: value for name, value in event.items() if name not in ("id", "time", "event", "topic")}
+    return {name: value for name, value in event.items() if name not in ("id", "time", "event", "topic", "sequence_id")}
 
 
 def texts(events):
@@ -350,7 +350,7 @@ class Aiontfy(Case, unittest.IsolatedAsyncioTestCase):
         await self.client.publish(self.message(sequence_id="a", call="yes"))
         await self.client.clear(self.topic, "a")
         await self.client.delete(self.topic, "a")
-        events = [(event["event"], event["sequence_id"]) for event in self.stored()]
+        events = [(event["event"], event["sequence_id"].partition("-")[2]) for event in self.stored()]
         self.assertEqual(events, [("message", "a"), ("message_clear", "a"), ("message_delete", "a")])
 
     async def test_refused_options(self):

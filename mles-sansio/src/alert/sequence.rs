@@ -1,7 +1,8 @@
 //! Alerts that replace each other (`spec/chat.md`, "Updates of an alert").
 
+use alloc::collections::BTreeMap;
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -17,6 +18,9 @@ pub const TAG_PREFIX: &str = "sid~";
 
 /// Limit on a sequence ID, in bytes.
 const ID_MAX: usize = 64;
+
+/// The length of an [`owner_prefix`].
+const OWNER_LENGTH: usize = 17;
 
 const CALMED: &str = ":calmed";
 
@@ -109,10 +113,32 @@ impl Version {
     }
 }
 
-/// The sequence ID that a sender gets in place of one that another sender uses.
+/// The sequence ID of a message that names none. Unlike its cursor, this is the same on every server.
 #[must_use]
-pub fn substitute(id: &str, uid: &str) -> String {
-    hash(&[id, " ", uid].concat())
+pub fn implicit_id(channel: &str, id: EntryId, ts: u64) -> String {
+    Cursor::of(channel, id, ts).to_string()
+}
+
+/// A sequence ID for readers that know no senders. No ID of another sender gives the same result.
+#[must_use]
+pub fn public_id(id: &str, uid: &str) -> String {
+    with_owner(id, uid, ID_MAX)
+}
+
+fn with_owner(id: &str, owner: &str, limit: usize) -> String {
+    if OWNER_LENGTH + id.len() > limit {
+        return owner_prefix(owner) + &hash(id);
+    }
+    owner_prefix(owner) + id
+}
+
+fn without_owner<'a>(id: &'a str, owner: &str) -> &'a str {
+    let rest = id.strip_prefix(&owner_prefix(owner));
+    rest.filter(|rest| is_id(rest)).unwrap_or(id)
+}
+
+fn owner_prefix(owner: &str) -> String {
+    hash(owner) + "-"
 }
 
 fn is_id(text: &str) -> bool {
@@ -130,19 +156,38 @@ pub struct Search {
     version: Version,
     uid: Name,
     is_alarm: bool,
+    /// The public form of the sequence ID.
     wanted: String,
-    substitute: String,
+    /// The sequence ID, if it can be the cursor of a message.
+    cursor: Option<Cursor>,
+    /// The newest version of each of the sender's sequences, by its public ID.
+    latest: BTreeMap<String, Visited>,
     retracted: Vec<EntryId>,
 }
 
+#[derive(Debug)]
+struct Visited {
+    id: EntryId,
+    version: Version,
+    priority: Priority,
+}
+
 impl Search {
-    /// `uid` and `fields` are those of the new version.
+    /// `uid` and `fields` are those of the new version, and `label` is that of its key.
     #[must_use]
-    pub fn new(version: Version, uid: Name, fields: &Fields) -> Self {
+    pub fn new(mut version: Version, uid: Name, label: Option<&str>, fields: &Fields) -> Self {
+        let id = without_owner(&version.id, &uid);
+        let cursor = Cursor::parse(id);
+        // Several keys can use one name. The limit leaves room for the prefix of the public form.
+        version.id = match label.filter(|label| **label != *uid) {
+            Some(label) => with_owner(without_owner(id, label), label, ID_MAX - OWNER_LENGTH),
+            None => id.into(),
+        };
         Self {
             is_alarm: fields.priority >= Priority::High,
-            wanted: version.id.clone(),
-            substitute: substitute(&version.id, &uid),
+            wanted: public_id(&version.id, &uid),
+            cursor,
+            latest: BTreeMap::new(),
             retracted: Vec::new(),
             version,
             uid,
@@ -151,39 +196,48 @@ impl Search {
 
     /// Examines the next older message. Its cursor serves as its sequence ID if it has none.
     pub fn visit(&mut self, channel: &str, entry: &Entry, stamp: u64) -> ControlFlow<()> {
+        if entry.uid != self.uid {
+            return ControlFlow::Continue(());
+        }
         let payload = &entry.frame.payload;
         let text = match entry.frame.kind {
             Kind::Text => str::from_utf8(payload).unwrap_or_default(),
             Kind::Binary => Captioned::parse(payload).map_or("", |file| file.caption),
         };
         let alert = Alert::parse(text);
-        let is_named =
-            Cursor::parse(&self.wanted).is_some_and(|cursor| cursor.names(channel, entry, stamp));
-        let alias = if is_named { &*self.wanted } else { "" };
-        let earlier = Version::of(&alert).unwrap_or_else(|| Version::new(alias, State::Open));
-        if entry.uid != self.uid {
-            if earlier.id == self.wanted {
-                self.version.id.clone_from(&self.substitute);
-            }
-            return ControlFlow::Continue(());
-        }
         let retraction = split_reference(text, "(takes back");
         self.retracted
             .extend(retraction.and_then(|(_, id)| EntryId::parse(id)));
-        if earlier.id != self.wanted && earlier.id != self.substitute {
+        let version = Version::of(&alert);
+        let is_named = version.is_none()
+            && self
+                .cursor
+                .is_some_and(|cursor| cursor.names(channel, entry, stamp));
+        let version = version.unwrap_or_else(|| {
+            Version::new(&implicit_id(channel, entry.id(), entry.ts), State::Open)
+        });
+        let sequence = public_id(&version.id, &self.uid);
+        let is_wanted = is_named || sequence == self.wanted;
+        let latest = self.latest.entry(sequence).or_insert(Visited {
+            id: entry.id(),
+            version,
+            priority: alert.priority,
+        });
+        if !is_wanted {
             return ControlFlow::Continue(());
         }
-        let first = earlier.first.unwrap_or_else(|| entry.id());
+        let earlier = &latest.version;
+        let first = earlier.first.unwrap_or(latest.id);
         let continues = match earlier.state {
             State::Open => true,
             State::Resolved => self.version.state != State::Open,
-            State::Cleared => self.version.state == State::Deleted,
+            State::Cleared => earlier.first.is_some() && self.version.state == State::Deleted,
             State::Deleted => false,
         };
-        self.version.id = earlier.id;
+        self.version.id.clone_from(&earlier.id);
         if continues && !self.retracted.contains(&first) {
             self.version.first = Some(first);
-            self.version.is_calmed = alert.priority >= Priority::High && !self.is_alarm;
+            self.version.is_calmed = latest.priority >= Priority::High && !self.is_alarm;
         }
         ControlFlow::Break(())
     }

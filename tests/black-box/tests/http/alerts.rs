@@ -86,6 +86,7 @@ fn a_subscriber_of_ntfy_reads_several_topics(binary: &Binary) {
     assert_eq!(messages(&server, &since), [event.clone()]);
     let fields = event.as_object_mut().unwrap();
     assert!(fields.remove("id").is_some() && fields.remove("time").is_some());
+    assert!(fields.remove("sequence_id").is_some());
     let expected = json!({"event": "message", "topic": "b", "title": "Smoke", "message": "Cellar",
         "priority": 5, "tags": ["fire"], "click": "https://h/cam"});
     assert_eq!(event, expected);

@@ -25,7 +25,6 @@ mod error;
 mod event;
 mod file;
 mod options;
-mod owners;
 mod publish;
 mod subscribe;
 

@@ -22,7 +22,7 @@ pub(super) fn link(
     fields: &Fields,
 ) -> Option<Version> {
     let channel = caller.channel.clone();
-    let (uid, window) = history.ask(move |thread| {
+    let (sender, window) = history.ask(move |thread| {
         let (node, now) = (thread.node(), thread.now());
         let sender = node.identify(now, &caller, Rights::Write).ok()?;
         let older = node
@@ -31,9 +31,9 @@ pub(super) fn link(
             .saturating_sub(MESSAGES_MAX);
         let newest = node.history(&caller.channel).skip(older);
         let stamped = newest.map(|entry| (entry.clone(), node.stamp(&caller.channel, entry)));
-        Some((sender.uid, Vec::from_iter(stamped)))
+        Some((sender, Vec::from_iter(stamped)))
     })??;
-    let mut search = Search::new(version, uid, fields);
+    let mut search = Search::new(version, sender.uid, sender.who.as_deref(), fields);
     if window
         .iter()
         .rev()

@@ -4,7 +4,7 @@ use mles_common::client::chat;
 use mles_connection::json;
 use mles_sansio::alert::{Alert, Priority, prefix};
 use mles_sansio::feed::Cursor;
-use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
+use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version, implicit_id, public_id};
 use mles_sansio::{EntryId, Kind};
 use serde_json::{Value, json};
 
@@ -69,6 +69,10 @@ impl Message<'_> {
         if let Some(attachment) = event.get_mut("attachment") {
             attachment["url"] = format!("{origin}/{}/file/{}", self.topic, self.id).into();
         }
+        // ntfy's clients know no senders, and any member can write a sequence ID into a text.
+        let implicit = implicit_id(self.topic, self.id, self.ts);
+        let sequence = event["sequence_id"].as_str().unwrap_or(&implicit);
+        event["sequence_id"] = public_id(sequence, self.uid).into();
         event["id"] = self.cursor.to_string().into();
         event["time"] = (self.ts / 1_000_000).into();
         event["topic"] = self.topic.into();

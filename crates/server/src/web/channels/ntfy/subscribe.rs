@@ -13,7 +13,6 @@ use serde_json::{Value, json};
 use super::caller;
 use super::error::{self, Error};
 use super::event::{self, Message};
-use super::owners::Owners;
 use crate::time;
 use crate::web::channels::fields::option;
 use crate::web::channels::{
@@ -61,7 +60,6 @@ struct Events {
     priorities: Vec<Priority>,
     /// A message must have all of them.
     tags: Vec<String>,
-    owners: Owners,
 }
 
 impl Events {
@@ -90,7 +88,6 @@ impl Events {
                 .collect::<Option<_>>()
                 .ok_or(error::INVALID_PRIORITY)?,
             tags: list(&["tags", "tag", "ta"]),
-            owners: Owners::default(),
         };
         let default = if is_poll { "all" } else { "none" };
         let since = text(&["since", "si"]);
@@ -142,8 +139,7 @@ impl Translator for Events {
             payload: &frame.payload,
             omitted,
         };
-        let mut event = message.to_event(&self.origin);
-        self.owners.separate(&mut event, &envelope.uid);
+        let event = message.to_event(&self.origin);
         self.passes(&event).then(|| event::to_line(&event))
     }
 

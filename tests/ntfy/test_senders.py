@@ -87,6 +87,7 @@ class Senders(unittest.TestCase):
             "t-topic": (f"ntfys://{login}/t-topic?mode=private&email=a@example.invalid", None),
             "t-attachments": ("slack://xoxb-1234-1234-abcd/#ops", "api_url"),
             "t-blocks": ("slack://xoxb-1234-1234-abcd/#ops?blocks=yes", "api_url"),
+            "t-hook": ("slack://T1234/B1234/abcd1234/#ops", "webhook_url"),
             "t-embeds": (f"discord://{'1' * 24}/{'t' * 64}?format=markdown", "notify_url"),
         }
         for topic, (url, attribute) in formats.items():
@@ -94,7 +95,8 @@ class Senders(unittest.TestCase):
                 plugin = apprise.Apprise.instantiate(url)
                 assert plugin is not None
                 if attribute is not None:
-                    self.enterContext(patch.object(plugin, attribute, webhook(topic) + "&path="))
+                    query = "&response=ok&path=" if attribute == "webhook_url" else "&path="
+                    self.enterContext(patch.object(plugin, attribute, webhook(topic) + query))
                 for state in ["Firing", "Resolved"]:
                     self.assertTrue(apprise.Apprise(plugin).notify(title=state, body="The pantry"))
                 self.assert_outage(topic)

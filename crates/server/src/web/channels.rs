@@ -186,7 +186,7 @@ impl Channels {
             ("POST" | "PUT", Resource::Webhook) => {
                 let caller = caller(target.channel)?;
                 let publication = self.publish(request, caller, accepted, webhook::Webhook)?;
-                Ok(Reply::Response(publication.webhook_response()))
+                Ok(Reply::Response(publication.webhook_response(head)))
             }
             (_, Resource::Webhook) => Err(Response::text(405, "Send a webhook with POST.")
                 .with("Allow", "OPTIONS, POST, PUT")),

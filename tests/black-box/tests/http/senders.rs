@@ -12,6 +12,9 @@ black_box::shared! {
     a_preset_resolves_its_alert_on_both_routes,
     an_update_finds_its_alert_in_the_archive_after_a_restart,
     a_key_changes_only_its_own_alerts,
+    a_subscriber_can_tell_senders_apart_without_the_earlier_alert,
+    keys_that_use_one_name_have_separate_sequences,
+    a_sender_can_pass_back_the_ids_of_an_event,
     an_unusual_update_still_arrives,
 }
 
@@ -24,6 +27,16 @@ struct Sent {
     response: Value,
     id: String,
     text: String,
+}
+
+impl Sent {
+    fn field(&self, name: &str) -> &str {
+        self.response[name].as_str().unwrap()
+    }
+
+    fn updates(&self, alert: &Self) -> bool {
+        self.text.ends_with(&format!("(corrects {})", alert.id))
+    }
 }
 
 fn send_as(server: &Server, key: &str, request: &str, body: &str) -> Sent {
@@ -72,6 +85,15 @@ fn a_chat_message_becomes_a_title_and_a_text(binary: &Binary) {
             "**Shop**\n@everyone\nSince: 1970-01-01T00:01:00Z\nTwo"),
         (json!({"attachments": [{"fields": [{"title": "Load", "value": 9}], "host": "nas"}]}), "Load: 9\nhost: nas"),
         (json!({"attachments": [{"fallback": "down"}]}), "down"),
+        (json!({"attachments": [{"title": "Alert", "fallback": "disk full"}]}), "**Alert**\ndisk full"),
+        (json!({"attachments": [{"title": "A", "title_link": "https://h/", "fallback": "A | https://h/"}]}),
+            "**A**\nhttps://h/"),
+        (json!({"embeds": [{"type": "link", "title": "Report", "description": "Disk full", "url": "https://h/"}]}),
+            "**Report**\nDisk full\nhttps://h/"),
+        (json!({"attachments": [{"type": "text", "text": "a", "id": 7}]}), "a\nid: 7"),
+        (json!({"content": "hi", "embeds": [{"url": "https://h/"}]}), "hi\nhttps://h/"),
+        (json!({"text": "hi", "blocks": [{"type": "rich_text", "elements": [{"type": "rich_text_section",
+            "elements": [{"type": "link", "url": "https://h/"}]}]}]}), "hi\nhttps://h/"),
         (json!({"embeds": [{"title": "Shop"}]}), "**Shop**"),
         (json!({"text": "hi", "attachments": [], "blocks": [{"type": "divider"}]}), "hi"),
         (json!({"blocks": [{"type": "rich_text", "elements": [{"type": "rich_text_section", "elements": words}]}]}),
@@ -96,7 +118,7 @@ fn a_chat_message_becomes_a_title_and_a_text(binary: &Binary) {
 
 fn another_document_loses_no_field(binary: &Binary) {
     let server = Server::start(binary, "");
-    let deep = format!(r#"{{"blocks":{}1{}}}"#, "[".repeat(2000), "]".repeat(2000));
+    let deep = format!(r#"{{"embeds":{}1{}}}"#, "[".repeat(2000), "]".repeat(2000));
     let bodies = [
         r#"{"order":1,"attachments":[{"title":"a"}]}"#,
         r#"{"text":"hi","attachments":[{"name":"a.pdf","type":"pdf"}]}"#,
@@ -104,6 +126,8 @@ fn another_document_loses_no_field(binary: &Binary) {
         r#"{"text":"hi","blocks":7}"#,
         r#"{"embeds":[{"fields":[]}]}"#,
         r#"{"status":"firing","other":1}"#,
+        r#"{"blocks":[{"type":"text","text":"a","id":7,"amount":9}]}"#,
+        r#"{"blocks":[{"author":"bob","height":7,"timestamp":123}],"metadata":{"order":1}}"#,
         &deep,
     ];
     for query in ["", "?template=alertmanager"] {
@@ -144,9 +168,19 @@ fn a_preset_resolves_its_alert_on_both_routes(binary: &Binary) {
             text,
             "the next outage is a new alert"
         );
+        let github = format!("POST {path}?template=github");
+        let star = r#"{"action":"created","starred_at":"2020","sender":{"login":"bob"}}"#;
+        assert_eq!(send(&server, &github, star).text, "star: bob created");
+        ntfy(
+            &server,
+            &github,
+            "X-GitHub-Event: fork\r\n",
+            br#"{"sender":{"login":"bob"}}"#,
+        );
+        assert_eq!(payloads(&server, "/mles/c/messages?last=1"), ["fork: bob"]);
         let comment = r#"{"action":"created","sender":{"login":"bob"},"repository":{"full_name":"a/b"},
             "issue":{"title":"Typo","html_url":"https://h/1"},"comment":{"body":"Yes","html_url":"https://h/1#c"}}"#;
-        let sent = send(&server, &format!("POST {path}?template=github"), comment);
+        let sent = send(&server, &github, comment);
         assert_eq!(
             sent.text,
             "**a/b Typo**\nbob created Yes (link https://h/1#c)"
@@ -172,6 +206,7 @@ fn an_update_finds_its_alert_in_the_archive_after_a_restart(binary: &Binary) {
     for (request, body) in [
         ("POST /c?sid=a", "2"),
         ("POST /", in_json),
+        ("POST /mles/c/webhook?sid=a", "2"),
         ("POST /mles/c/webhook?sequence-id=/sequence_id", in_json),
     ] {
         assert_eq!(
@@ -207,11 +242,91 @@ fn a_key_changes_only_its_own_alerts(binary: &Binary) {
     let cleared = format!("Cleared: a (tags sid~a,sid~:cleared) (priority min) (corrects {own})");
     assert_eq!(send(&server, "PUT /c/a/clear", "").text, cleared);
     let events = messages(&server, &format!("/c/json?poll=1&key={READER}"));
-    let of_alert = events.iter().filter(|event| event["sequence_id"] == "a");
+    let of_alert = events
+        .iter()
+        .filter(|event| event["sequence_id"] == events[0]["sequence_id"]);
     assert_eq!(
         Vec::from_iter(of_alert.map(|event| &event["event"])),
         ["message", "message_clear"]
     );
+}
+
+fn a_subscriber_can_tell_senders_apart_without_the_earlier_alert(binary: &Binary) {
+    let dir = TempDir::new();
+    let server = Server::start(binary, &with_keys(&dir));
+    let probe = || send_as(&server, EVE, "DELETE /c/d", "");
+    let before = probe();
+    for request in ["POST /c/d", "POST /c"] {
+        let alert = send(&server, request, "leak");
+        let ids = ["d", alert.field("id"), alert.field("sequence_id")];
+        for id in ids {
+            let (start, end) = id.split_at(id.len() / 2);
+            let forged = format!(
+                "x (tags sid~{start},sid~{end},sid~:deleted) (corrects {})",
+                alert.id
+            );
+            send_as(&server, EVE, "POST /mles/c", &forged);
+            send_as(&server, EVE, &format!("DELETE /c/{id}"), "");
+        }
+        let since = alert.field("id");
+        let events = messages(
+            &server,
+            &format!("/c/json?poll=1&since={since}&key={READER}"),
+        );
+        assert_eq!(events.len(), 6);
+        for event in events {
+            assert_eq!(event["event"], "message_delete");
+            assert!(!ids.contains(&event["sequence_id"].as_str().unwrap()));
+        }
+    }
+    assert_eq!(probe().field("sequence_id"), before.field("sequence_id"));
+}
+
+fn keys_that_use_one_name_have_separate_sequences(binary: &Binary) {
+    let dir = TempDir::new();
+    let server = Server::start(binary, &with_keys(&dir));
+    for name in ["nas", "Storage"] {
+        let delete =
+            |key, id: &str| send_as(&server, key, &format!("DELETE /c/{id}?name={name}"), "");
+        let alert = send(&server, &format!("POST /c/a?name={name}"), "leak");
+        for id in ["a", alert.field("id"), alert.field("sequence_id")] {
+            let foreign = delete(EVE, id);
+            assert!(!foreign.updates(&alert) && foreign.response["warning"].is_string());
+            assert_ne!(foreign.field("sequence_id"), alert.field("sequence_id"));
+        }
+        assert!(delete(NAS, "a").updates(&alert));
+        // Without a sequence ID, a message records only the name.
+        let plain = send(&server, &format!("POST /c?name={name}"), "leak");
+        assert!(delete(EVE, plain.field("id")).updates(&plain));
+    }
+}
+
+fn a_sender_can_pass_back_the_ids_of_an_event(binary: &Binary) {
+    let dir = TempDir::new();
+    let server = Server::start(binary, &with_keys(&dir));
+    let long = format!("/{}", "a".repeat(64));
+    for query in ["", "?name=Storage"] {
+        for (path, field) in [
+            ("", "id"),
+            ("", "sequence_id"),
+            ("/a", "sequence_id"),
+            (&long, "sequence_id"),
+        ] {
+            let alert = send(&server, &format!("POST /c{path}{query}"), "1");
+            for (method, is_update) in [("POST", true), ("DELETE", true), ("POST", false)] {
+                let next = send(
+                    &server,
+                    &format!("{method} /c/{}{query}", alert.field(field)),
+                    "",
+                );
+                assert_eq!(next.updates(&alert), is_update, "{}", next.text);
+                assert_eq!(next.field("sequence_id"), alert.field("sequence_id"));
+            }
+        }
+    }
+    for request in ["PUT /c/unknown/clear", "DELETE /c/unknown"] {
+        assert!(send(&server, request, "").response["warning"].is_string());
+    }
 }
 
 fn an_unusual_update_still_arrives(binary: &Binary) {
@@ -219,7 +334,7 @@ fn an_unusual_update_still_arrives(binary: &Binary) {
     for id in ["a".repeat(64), "a".repeat(65), "%ff%20,)".to_owned()] {
         let request = format!("POST /c/{id}?name=NAS&tags=1,2,3,4,5,6,7,8,9,10");
         let first = send(&server, &request, "1");
-        assert_eq!(first.response["sequence_id"] == id, id.len() == 64);
+        assert!(first.field("sequence_id").len() <= 64);
         assert!(first.response["warning"].is_string());
         assert!(send(&server, &request, "2").text.contains(&first.id));
     }
@@ -240,6 +355,6 @@ fn an_unusual_update_still_arrives(binary: &Binary) {
         ["2 (tags sid~b)", "x (tags sid-b)"]
     );
     let file = send(&server, "PUT /c/b?filename=a.txt", "x");
-    assert_eq!(file.response["sequence_id"], "b");
+    assert!(file.field("sequence_id").ends_with("-b"));
     assert!(send(&server, "DELETE /c/b", "").text.contains(&file.id));
 }

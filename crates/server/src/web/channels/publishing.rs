@@ -15,7 +15,7 @@ use mles_sansio::{Frame, Kind, Name, header};
 use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
-use super::{Call, Channels, sequence, unless_rejected, uploads};
+use super::{Call, Channels, sequence, target, unless_rejected, uploads};
 use crate::history::submission::{COMMIT_TIMEOUT, Outcome};
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
@@ -204,15 +204,19 @@ impl Publication {
     }
 
     /// Senders for Slack take a response without `ok` for a failure (Q3.12).
-    pub(super) fn webhook_response(&self) -> Response {
+    pub(super) fn webhook_response(&self, head: &Head<'_>) -> Response {
+        if target::parameter(head, "response") == Some("ok") {
+            return Response::uncached(self.status(), "", "text/plain", "ok".to_owned());
+        }
         self.response_with(r#","ok":true"#)
     }
 
+    fn status(&self) -> u16 {
+        if self.outcome.is_stored { 200 } else { 202 }
+    }
+
     fn response_with(&self, fields: &str) -> Response {
-        let Outcome {
-            published,
-            is_stored,
-        } = &self.outcome;
+        let published = &self.outcome.published;
         let (id, time) = (published.id, json::time(published.ts));
         let kind = match self.content.frame.kind {
             Kind::Text => "text",
@@ -222,8 +226,7 @@ impl Publication {
         if let Some(warning) = self.warning() {
             answer += &format!(r#","warning":"{warning}""#);
         }
-        let status = if *is_stored { 200 } else { 202 };
-        Response::uncached(status, "", "application/json", answer + "}\n")
+        Response::uncached(self.status(), "", "application/json", answer + "}\n")
     }
 }
 

@@ -40,7 +40,7 @@ impl Form for Webhook {
             .extend(Warning::for_unsupported_options(head).filter(is_ignored));
         let templates = Templates {
             of_field: &|field| fields::option(head, &[field.name()]),
-            sequence: fields::option(head, &["sequence-id"]).map(fields::decode_text),
+            sequence: fields::option(head, &["sequence-id", "sid"]).map(fields::decode_text),
             preset,
         };
         templates.fill(head, draft)
@@ -88,7 +88,10 @@ impl Templates<'_> {
                     }
                     Err(_) => return Some(template),
                 },
-                (None, _) => default_value(field, preset, chat.as_ref(), &mut filler),
+                (None, _) => match preset {
+                    Some(preset) => preset.value(field, head, &mut filler),
+                    None => default_value(field, chat.as_ref(), &filler),
+                },
             };
             (!value.is_empty()).then(|| value.into_bytes())
         });
@@ -141,16 +144,8 @@ impl Templates<'_> {
     }
 }
 
-/// The value of a field for which the request has no template.
-fn default_value(
-    field: Field,
-    preset: Option<&Preset>,
-    chat: Option<&ChatMessage>,
-    filler: &mut Filler<'_>,
-) -> String {
-    if let Some(preset) = preset {
-        return preset.value(field, filler);
-    }
+/// The value of a field for which the request has neither a template nor a preset.
+fn default_value(field: Field, chat: Option<&ChatMessage>, filler: &Filler<'_>) -> String {
     match (field, chat) {
         (Field::Title, Some(chat)) => chat.title.clone(),
         (Field::Message, Some(chat)) => chat.text.clone(),

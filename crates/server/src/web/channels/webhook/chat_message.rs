@@ -3,6 +3,8 @@
 //! Attachments, embeds, blocks and the objects inside them are all *parts*. Their fields have
 //! similar names, so one reader serves them all.
 
+use std::collections::HashSet;
+
 use mles_sansio::alert::prefix;
 
 use super::markup::{link, to_markdown};
@@ -12,7 +14,9 @@ use crate::web::channels::raw_json::Json;
 /// Where programs put their text, unless it is in `message`. Slack uses `text`, and Discord `content`.
 pub(super) const TEXT_FIELDS: [&str; 3] = ["body", "text", "content"];
 
-const PART_LISTS: [&str; 3] = ["blocks", "attachments", "embeds"];
+/// The types of Slack's blocks.
+const BLOCK_TYPES: &str = "actions call context context_actions divider file header image input markdown \
+    rich_text section table video";
 
 /// The other fields of a message.
 const MESSAGE_OPTIONS: &str = "allowed_mentions applied_tags as_user avatar_url channel components \
@@ -29,8 +33,7 @@ const CONTENTS: &str = "description fields blocks elements rows accessory action
     author_name author_link footer";
 
 /// The fields that tell a part from other data.
-const TEXTS: &str =
-    "author author_name description fallback fields footer image image_url pretext text title";
+const TEXTS: &str = "author author_name description fallback fields footer image image_url pretext text title title_link";
 
 /// Limits on the parts, on the fields of an object, and on the nesting of arrays and objects.
 const PARTS_MAX: usize = 2000;
@@ -48,13 +51,15 @@ impl ChatMessage {
     pub(super) fn read(json: Json<'_>, wants_title: bool) -> Option<Self> {
         let mut object = Object::of(json)?;
         let texts = Vec::from_iter(TEXT_FIELDS.iter().filter_map(|name| object.take(name)));
-        let lists = Vec::from_iter(PART_LISTS.iter().filter_map(|name| object.take(name)));
+        let blocks = object.take("blocks");
+        let attachments = object.take("attachments");
+        let embeds = object.take("embeds");
         let lead = match texts[..] {
             [] => String::new(),
             [text] => prefix(text.string()?.trim(), RESULT_MAX).to_owned(),
             _ => return None,
         };
-        if object.others(MESSAGE_OPTIONS).next().is_some() {
+        if object.others(MESSAGE_OPTIONS).next().is_some() || !blocks.is_none_or(are_blocks) {
             return None;
         }
         let mut reader = Reader {
@@ -64,8 +69,18 @@ impl ChatMessage {
             parts: 0,
         };
         let mut parts = String::new();
-        for list in lists {
-            append(&mut parts, "\n", &reader.value(list, "\n", 0));
+        // These lists need no text to tell them from other data.
+        let lists = [
+            (blocks, true),
+            (attachments, false),
+            (embeds, !lead.is_empty()),
+        ];
+        for (list, is_certain) in lists {
+            let text = list
+                .map(|list| reader.value(list, "\n", 0))
+                .unwrap_or_default();
+            reader.has_text |= is_certain && !text.is_empty();
+            append(&mut parts, "\n", &text);
         }
         if !reader.has_text {
             let is_plain = parts.is_empty() && !lead.is_empty();
@@ -75,8 +90,8 @@ impl ChatMessage {
             });
         }
         // Senders repeat their parts in the text, for the notifications of Slack.
-        let is_new =
-            |line: &&str| *line != reader.title && !parts.lines().any(|other| other == *line);
+        let known: HashSet<&str> = parts.lines().chain([&*reader.title]).collect();
+        let is_new = |line: &&str| !known.contains(line);
         let mut text = Vec::from_iter(to_markdown(&lead).lines().filter(is_new)).join("\n");
         append(&mut text, "\n", &parts);
         let is_empty = reader.title.is_empty() && text.is_empty();
@@ -85,6 +100,25 @@ impl ChatMessage {
             text,
         })
     }
+}
+
+fn are_blocks(list: Json<'_>) -> bool {
+    let mut are_known = list.is_array();
+    list.for_each_child(|_, block| {
+        let kind = block.child("type").map(Json::to_text).unwrap_or_default();
+        are_known &= is_listed(BLOCK_TYPES, &kind);
+    });
+    are_known
+}
+
+fn is_listed(list: &str, name: &str) -> bool {
+    list.split(' ').any(|listed| listed == name)
+}
+
+fn words(text: &str) -> HashSet<&str> {
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect()
 }
 
 struct Reader {
@@ -117,6 +151,14 @@ impl Reader {
         let kind = part.take("type").map(Json::to_text).unwrap_or_default();
         self.parts += 1;
         self.has_text |= TEXTS.split(' ').any(|name| part.has(name));
+        // An element with further fields is read like any other part.
+        let is_inline = match &*kind {
+            "button" => part.has_only("accessibility_label text url value"),
+            "emoji" => part.has_only("name skin_tone url"),
+            "link" => part.has_only("text unsafe url"),
+            "text" => part.has_only("text"),
+            _ => false,
+        };
         let mut take = |names: &[&str]| {
             let found = names.iter().find_map(|name| part.take(name));
             found
@@ -134,13 +176,17 @@ impl Reader {
         let value = take(&["value"]);
         let fallback = take(&["fallback"]);
         let mut lines = take(&["pretext"]);
-        match &*kind {
-            "button" | "link" => return link(&text, &address),
-            "emoji" => return format!(":{name}:"),
-            "text" => return text,
-            _ => {}
+        if is_inline {
+            return match &*kind {
+                "emoji" => format!(":{name}:"),
+                "text" => text,
+                _ => link(&text, &address),
+            };
         }
-        let has_content = !title.is_empty() || !text.is_empty() || part.has("blocks");
+        // A fallback stands for the text, but often only repeats the title and its link.
+        let has_content = !text.is_empty()
+            || part.has("blocks")
+            || words(&fallback).is_subset(&words(&format!("{title} {address}")));
         if value.is_empty() && name.is_empty() && self.wants_title && !title.trim().is_empty() {
             self.wants_title = false;
             self.title = std::mem::take(&mut title);
@@ -186,6 +232,12 @@ impl<'a> Object<'a> {
         self.0.iter().any(|(name, _)| name == wanted)
     }
 
+    fn has_only(&self, names: &str) -> bool {
+        self.0
+            .iter()
+            .all(|(name, _)| is_listed(names, name) || is_listed(PART_OPTIONS, name))
+    }
+
     fn take(&mut self, wanted: &str) -> Option<Json<'a>> {
         let index = self.0.iter().position(|(name, _)| name == wanted)?;
         Some(self.0.remove(index).1)
@@ -194,6 +246,6 @@ impl<'a> Object<'a> {
     fn others(self, options: &str) -> impl Iterator<Item = (String, Json<'a>)> {
         self.0
             .into_iter()
-            .filter(move |(name, _)| !options.split(' ').any(|option| option == name))
+            .filter(move |(name, _)| !is_listed(options, name))
     }
 }

@@ -1,9 +1,10 @@
 //! The pointers for well-known senders, under the names of ntfy's templates (spec: Q3.12).
 
+use mles_connection::http::Head;
 use mles_sansio::internal::sequence::State;
 
-use super::template::Filler;
-use crate::web::channels::fields::Field;
+use super::template::{Filler, append};
+use crate::web::channels::fields::{self, Field};
 
 /// The defaults for the templates of a request.
 pub(in crate::web::channels) struct Preset {
@@ -48,6 +49,12 @@ static PRESETS: [Preset; 3] = [
     },
 ];
 
+/// GitHub's body contains an action such as `created`, and a header says what was created.
+fn github_event(head: &Head<'_>, filler: &Filler<'_>) -> Option<String> {
+    let named = fields::header(head, &["github-event"]).map(fields::decode_text);
+    named.or_else(|| (!filler.value("/starred_at", "").is_empty()).then(|| "star".to_owned()))
+}
+
 impl Preset {
     pub(in crate::web::channels) fn named(name: &[u8]) -> Option<&'static Self> {
         PRESETS
@@ -55,10 +62,14 @@ impl Preset {
             .find(|preset| name.eq_ignore_ascii_case(preset.name.as_bytes()))
     }
 
-    pub(super) fn value(&self, field: Field, filler: &mut Filler<'_>) -> String {
+    pub(super) fn value(&self, field: Field, head: &Head<'_>, filler: &mut Filler<'_>) -> String {
         match field {
             Field::Title => filler.text(self.title, false),
-            Field::Message => filler.text(self.message, false),
+            Field::Message => {
+                let mut text = github_event(head, filler).unwrap_or_default();
+                append(&mut text, ": ", &filler.text(self.message, false));
+                text
+            }
             Field::Click => {
                 let mut links = self.links.split(' ').map(|link| filler.value(link, ""));
                 links.find(|link| !link.is_empty()).unwrap_or_default()

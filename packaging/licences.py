@@ -68,18 +68,29 @@ def texts(licence: str, folder: Path) -> list[str]:
     return ["\n".join(line.rstrip() for line in path.read_text("utf-8").strip().splitlines()) for path in files]
 
 
+def emoji_licence() -> str:
+    """The licence of the chat page's emoji names, from the comment at the start of their module."""
+    comment = (ROOT / "page/emoji.js").read_text("utf-8").partition("\n\n")[0]
+    return comment[comment.index("Copyright") :].replace("\n//", "\n")
+
+
 def main() -> None:
     target, *programs = sys.argv[1:]
     print(HEAD)
     users: dict[str, list[str]] = {}
     libraries = linked(target, programs)
     folders = {name.split()[0]: folder for name, _, folder in libraries}
+    notices = []
     for name, licence, folder in libraries:
-        print(f"- {name}: {licence}")
         other = SAME_REPOSITORY.get(name.split()[0], "")
         found = texts(licence, folders.get(other, folder))
         if not found:
             sys.exit(f"error: {name} has no file with its licence in {folder}: add its text to {Path(__file__).name}")
+        notices.append((name, licence, found))
+    if "runtime-smol" in programs:
+        notices.append(("gemoji 8.1.0, in the chat page", "MIT", [emoji_licence()]))
+    for name, licence, found in notices:
+        print(f"- {name}: {licence}")
         for text in found:
             # Many texts differ in the names above the permission, or in line ends, alone.
             owner, permission, rest = text.partition("Permission is hereby granted")

@@ -5,7 +5,8 @@
 const VERSION = 'Mles-Page';
 
 /** Files that the page does not need offline. The browser stores the workers itself. */
-const NOT_NEEDED = /^(?:manifest\.json|icon-\d+\.png|(?:emoji|feed)\.js|(?:offline-)?worker\.js)$/;
+const NOT_NEEDED =
+  /^(?:manifest\.json|icon-\d+\.png|(?:emoji(?:\/\w+)?|feed)\.js|(?:offline-)?worker\.js)$/;
 
 /** @type {string[]} */
 let languagesInUse = [];

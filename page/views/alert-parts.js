@@ -42,19 +42,18 @@ function drawLink(link) {
 }
 
 /**
- * The names of the emoji are loaded with the first tag. Without a network, a tag stays a word.
+ * The names of the emoji are loaded on demand. Without a network, a tag stays a word.
  *
  * @param {string} tag
  */
 function drawTag(tag) {
   const item = element('li', '', element('bdi', '', tag));
-  import('../emoji.js').then(
-    ({ EMOJI }) => {
-      const textContent = EMOJI.get(tag);
+  import('../emoji.js')
+    .then(({ findEmoji }) => findEmoji(tag))
+    .then((textContent) => {
       if (textContent) Object.assign(item, { className: 'symbol', title: tag, textContent });
-    },
-    () => {},
-  );
+    })
+    .catch(() => {});
   return item;
 }
 

@@ -1,0 +1,6 @@
+// SPDX-License-Identifier: MIT
+// See ../emoji.js.
+
+export default `
+qatar=🇶🇦 question=❓
+`;

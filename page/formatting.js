@@ -32,15 +32,15 @@ const PHONE_NUMBER = /\+[1-9](?:[ \u00a0/-]?(?:\d|\(\d{1,4}\))){6,15}/;
 const LABELLED_LINK =
   /!?\[(?<label>(?:[^[\]\n]|\[[^[\]\n]{0,40}\]){1,200})\]\((?<address>https?:\/\/(?:[^\s()]|\([^\s()]{0,100}\)){1,2000})\)/;
 
-/** A line of a crontab, such as `* * * * *`, is no item of a list. */
-const BULLET = /^(?<indent> {0,8})[-*] (?=\S)(?![-*][ /])/;
+/** A line of a crontab, such as `* * * * *`, is no item of a list. A hyphen can be a minus. */
+const BULLET = /^(?<indent> {0,8})\* (?=\S)(?![-*][ /])/;
 
 /** Everything whose inside is not formatted, and the markers of bold and italic text. */
 const TOKEN = new RegExp(
   [
     '```\\n?(?<block>[^]+?)\\n?```\\n?',
     '`(?<code>[^`\\n]+)`',
-    '^#{1,6} (?<heading>[^\\s#][^\\n]{0,199})$',
+    '^#{1,6} (?<heading>[^\\s#][^\\n]{0,199})(?=\\n\\s*\\S)', // a heading needs a text below it
     BULLET.source,
     LABELLED_LINK.source,
     `(?<web>${WEB_ADDRESS.source})`,

@@ -39,6 +39,9 @@ test('ordinary uses of the markers stay unchanged', () => {
     'rm *.log *.tmp build/*',
     'ls /srv/*/logs/*',
     '*/5 * * * * backup',
+    '- 5 degrees',
+    '# of errors: 5',
+    '# of errors: 5\n',
     '*not\nacross lines*',
     'Lehrer*innen und Schüler*innen',
     '*** __ ** `` ¯\\_(ツ)_/¯',
@@ -125,7 +128,7 @@ test('repetitive text does not take quadratic time', () => {
 
 test('headings, lists and links of Markdown are readable, and a link shows its host', () => {
   expectAll([
-    ['## New `x`\n- **a** 1\n  * b', 'bold<New code<x>>\n• bold<a> 1\n  • b'],
+    ['## New `x`\n- **a** 1\n  * b', 'bold<New code<x>>\n- bold<a> 1\n  • b'],
     ['[[1] log](https://a.example/x_(y)).', '[1] log (link<a.example|https://a.example/x_(y)>).'],
     [
       '[www.bank.example](https://bank.example@b.example)',

@@ -149,6 +149,16 @@ test('a cleared alert keeps its text, a deleted one loses it, and neither is unr
   }
 });
 
+test('clearing or deleting an unknown alert shows nothing', async () => {
+  const server = new FakeServer();
+  const page = await Page.open(server);
+  server.publish('before');
+  for (const flag of ['cleared', 'deleted'])
+    server.publish(`zz (tags sid~zz,sid~:${flag}) (priority min)`);
+  await settle();
+  assert.deepEqual([page.texts, page.model.conversation.latest.text], [['before'], 'before']);
+});
+
 test('nobody updates, clears or deletes the alert of another sender', async () => {
   for (const flag of ['', ',sid~:cleared', ',sid~:deleted']) {
     const { update } = await withAlarm();

@@ -10,7 +10,7 @@ import { t } from '../strings.js';
 import { contentOf } from './content.js';
 import { compareEntries, hasId, isAmendment, isReaction, reactionOf, serverIdOf } from './entry.js';
 import { Reactions } from './reactions.js';
-import { withoutSequence } from './sequence.js';
+import { isClosing, withoutSequence } from './sequence.js';
 
 /**
  * @typedef {import('./entry.js').Entry} Entry
@@ -265,6 +265,17 @@ export class Messages {
   }
 
   /**
+   * Whether an entry clears or deletes an alert that the server has not found.
+   *
+   * @param {Entry} entry
+   */
+  #closesNothing(entry) {
+    if (!entry.isQuiet || isAmendment(entry)) return false;
+    const { alert } = contentOf(entry, this.member.names);
+    return alert !== undefined && isClosing(alert);
+  }
+
+  /**
    * Whether an update needs new attention. Nobody would see it at the place of an old alert.
    *
    * @param {Entry} entry
@@ -285,6 +296,7 @@ export class Messages {
     if (isReaction(entry)) return null;
     // A later edit refers to the repeated message, and must not disappear with it.
     if (entry.isRepeat && !this.#amendments.has(entry.id)) return null;
+    if (this.#closesNothing(entry)) return null;
     const place = this.placeOf(entry);
     if (place !== undefined) return place.id === entry.id ? this.#amended(entry) : null;
     if (!isAmendment(entry)) return this.#withQuote(this.#amended(entry));

@@ -20,6 +20,9 @@ export function updateOf({ tags }) {
   return { state: ENDS.find(has) ?? 'open', isCalmed: has('calmed') };
 }
 
+/** @type {(alert: Alert) => boolean} Whether it only clears or deletes another alert. */
+export const isClosing = (alert) => ['cleared', 'deleted'].includes(updateOf(alert)?.state ?? '');
+
 /** @type {(alert: Alert) => Alert} */
 export const withoutSequence = (alert) => ({
   ...alert,

@@ -304,14 +304,16 @@ impl Ledger<'_> {
 
     /// Whether a message has arrived at a server while a member without limits on its key was up to date there.
     fn is_live(&self, reader: &Reader, copy: &Accepted) -> bool {
-        let first = copy.receipts[0];
-        let mut spans = reader.up_to_date.windows(2);
         reader.setup.key != Key::Guest
-            && !self.has_step_at(first.server, Action::Overlap)
-            && spans.any(|span| {
+            && reader.up_to_date.windows(2).any(|span| {
+                let (server, _) = span[0].connection;
+                let first = copy
+                    .receipts
+                    .iter()
+                    .find(|receipt| receipt.server == server);
                 span[0].connection == span[1].connection
-                    && span[0].connection.0 == first.server
-                    && (span[0].at..span[1].until).contains(&first.at)
+                    && !self.has_step_at(server, Action::Overlap)
+                    && first.is_some_and(|first| (span[0].at..span[1].until).contains(&first.at))
             })
     }
 
@@ -341,10 +343,14 @@ impl Ledger<'_> {
             || self.has_kept_running(server, receipt.at, read_at))
             && !receipt.is_forgotten_at(read_at)
             && (!matches!(keep, "1h" | "1y") || !self.has_wrong_clock_before(read_at))
-            && (keep.is_empty() || limits.archive_bytes.is_none())
-            && (message.bytes < 1000 || limits.channel_bytes > 1 << 20)
-            && limits.history_bytes > 1 << 20;
-        (is_in_audit || is_safe) && read_at < receipt.at + HOUR / 4 && !others.any(is_later)
+            && (keep.is_empty() || !self.may_fill_archive(read_at))
+            && (message.bytes < 1000 || limits.channel_bytes > 1 << 20);
+        let has_room = limits.history_bytes > 1 << 20
+            || is_in_audit && !keep.is_empty() && !self.may_fill_archive(read_at);
+        (is_in_audit || is_safe)
+            && has_room
+            && read_at < receipt.at + HOUR / 4
+            && !others.any(is_later)
     }
 
     /// Whether one connection has brought the reader both an earlier and a later message of the same origin.
@@ -369,9 +375,22 @@ impl Ledger<'_> {
         })
     }
 
+    fn may_fill_archive(&self, time: Time) -> bool {
+        let size = |message: &Message| {
+            message.bytes
+                * message
+                    .copies
+                    .iter()
+                    .filter(|copy| copy.at() <= time)
+                    .count()
+        };
+        let limit = self.setup.limits.archive_bytes;
+        limit.is_some_and(|limit| self.messages.iter().map(size).sum::<usize>() as u64 > limit)
+    }
+
     /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        self.setup.limits.archive_bytes.is_some()
+        self.may_fill_archive(reader.connection.1)
             && (copy.is_misdated() || reader.deliveries.iter().all(|it| it.date >= copy.date))
     }
 
@@ -451,7 +470,7 @@ impl Ledger<'_> {
                     keep == "forever" || EPOCH + row.at + 2 * SKEW_MAX < row.date + HOUR
                 };
                 if other.setup.kind == Kind::Export
-                    && self.setup.limits.archive_bytes.is_none()
+                    && !self.may_fill_archive(Time::MAX)
                     && let Some(row) =
                         other.deliveries.iter().filter(is_current).find(|row| {
                             !shown.contains(&row.message) && !pages.stubs.contains(&row.id)

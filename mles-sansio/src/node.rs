@@ -100,7 +100,9 @@ impl Node {
             "actions of the last event were not taken"
         );
         self.cx.now = now;
-        self.cx.wall_clock.observe(now);
+        if self.cx.wall_clock.observe(now) {
+            self.cx.stamps.has_jumped = true;
+        }
         self.sessions.begin_event();
         // A store passes its dates one by one, and they have to be corrected together.
         if !matches!(

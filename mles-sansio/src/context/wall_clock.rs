@@ -20,18 +20,20 @@ pub(crate) struct WallClock {
 }
 
 impl WallClock {
-    /// Compares both clocks with those of the last event.
-    pub(crate) fn observe(&mut self, now: Now) {
+    /// Compares both clocks with those of the last event. Returns whether the wall clock has jumped forward.
+    pub(crate) fn observe(&mut self, now: Now) -> bool {
         self.latest = self.latest.max(now.unix);
         if let Some(last) = self.last_event.replace(now) {
             self.earliest = self.earliest.min(now.unix);
             let expected = last.unix.saturating_add(now.mono.micros_since(last.mono));
             if now.unix.saturating_sub(expected) >= JUMP {
                 self.jumped_at = Some(last.mono);
+                return true;
             }
         } else {
             (self.started, self.earliest) = (now.unix, now.unix);
         }
+        false
     }
 
     /// When history expires again, if it lasts `after`: a machine may run for a while before it knows

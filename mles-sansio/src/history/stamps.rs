@@ -39,6 +39,8 @@ pub(crate) struct Stamps {
     pub(crate) changes: BTreeMap<Name, Change>,
     /// The stamp of the next restored entry, if that entry is late.
     pub(crate) announced: Option<u64>,
+    /// Whether the clock has jumped forward since the last entry.
+    pub(crate) has_jumped: bool,
 }
 
 /// The stamps that one run of the server has given.
@@ -70,6 +72,9 @@ impl Stamps {
     /// The stamp for an entry that arrives at the time `now`.
     #[inline]
     pub(crate) fn next(&mut self, date: u64, now: u64) -> u64 {
+        if self.has_jumped {
+            self.skip_to(now);
+        }
         // An entry that is ahead of the clock counts as late, so that its cursor names this run.
         let is_ahead = date > now.saturating_add(LEAD_MAX) && self.are_stored();
         self.head += 1;

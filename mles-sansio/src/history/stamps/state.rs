@@ -59,15 +59,28 @@ impl Stamps {
             // The entries are from before there were stamps, and count as one run.
             self.add_run(Cursor::tag(0), 0);
         }
+        self.begin_run(Cursor::tag(EntryId::new(node, 0).server), now);
+        if is_outdated {
+            self.doubted = self.head;
+        }
+    }
+
+    /// A clock that was behind has skipped the stamps of earlier runs, which must not count as this run's.
+    #[cold]
+    pub(super) fn skip_to(&mut self, now: u64) {
+        self.has_jumped = false;
+        if let Some(run) = self.runs.last() {
+            self.begin_run(run.tag, now);
+        }
+    }
+
+    fn begin_run(&mut self, tag: u64, now: u64) {
         if let Some(previous) = self.runs.last_mut() {
             previous.last = self.head;
         }
         self.head += 1;
         self.raise(now.saturating_sub(1));
-        self.add_run(Cursor::tag(EntryId::new(node, 0).server), self.head);
-        if is_outdated {
-            self.doubted = self.head;
-        }
+        self.add_run(tag, self.head);
     }
 
     fn restore_record(&mut self, record: &str, channels: &mut Channels) -> Option<()> {

@@ -191,6 +191,9 @@ impl Ledger<'_> {
             .unwrap_or(0);
         let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
             || copy.date > EPOCH + began + skew + MILLISECOND;
+        if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
+            return false;
+        }
         // Any other selection by date affects only a replay, and only its start.
         let is_replaced = setup.kind == Kind::Pages
             && self.setup.servers[setup.server].keep[message.channel] == "latest";
@@ -198,9 +201,6 @@ impl Ledger<'_> {
             || is_after_start && !is_replaced && self.is_within_connection(reader, message, copy)
         {
             return true;
-        }
-        if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
-            return false;
         }
         // Exception 3: by its date, the message had expired before it was sent.
         if self.may_trust_wrong_clock

@@ -32,7 +32,7 @@ pub struct Certificates {
 #[derive(Debug)]
 enum Source {
     Files(Vec<CertificatePair>),
-    Local(Local),
+    Local(Box<Local>),
 }
 
 /// A line for the log.
@@ -101,7 +101,7 @@ impl Certificates {
         };
         let certificates = Certificates {
             shown: Arc::new(CertificateResolver::new(vec![identity])),
-            source: Source::Local(local),
+            source: Source::Local(Box::new(local)),
         };
         certificates.report_errors();
         let exposure = exposure_warning(&origin).map(LogLine::Warning);
@@ -171,14 +171,12 @@ impl Certificates {
     fn report_errors(&self) {
         *lock(&self.shown.file_errors) = match &self.source {
             Source::Files(pairs) => pairs.iter().filter_map(|pair| pair.error.clone()).collect(),
-            Source::Local(Local {
-                directory: Some(_),
-                origin: Origin::InMemory(why),
-                ..
-            }) => {
-                vec![format!("{why}; a temporary certificate is in use")]
-            }
-            Source::Local(_) => Vec::new(),
+            Source::Local(local) => match (&local.directory, &local.origin) {
+                (Some(_), Origin::InMemory(why)) => {
+                    vec![format!("{why}; a temporary certificate is in use")]
+                }
+                _ => Vec::new(),
+            },
         };
     }
 }

@@ -80,7 +80,7 @@ pub(super) fn an_urgent_alert_sorts_first_until_it_is_resolved(binary: &Binary) 
     add(&tab, "shed");
     let post = |target: &str, body: &str| {
         let length = body.len();
-        server.request(&format!(
+        server.request(format!(
             "POST /mles/{target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
              Content-Length: {length}\r\n\r\n{body}"
         ));

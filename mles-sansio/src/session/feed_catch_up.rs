@@ -34,6 +34,8 @@ pub(super) struct FeedProgress {
     /// The feed knows of all losses and of all changes up to these stamps.
     told_of_loss: Option<u64>,
     told_of_change: u64,
+    /// After a fault: the last number that the replay has had of each server and channel.
+    numbers: BTreeMap<(u64, Name), u64>,
 }
 
 impl FeedProgress {
@@ -52,6 +54,7 @@ impl FeedProgress {
             has_gap,
             told_of_loss: None,
             told_of_change: cx.stamps.head(),
+            numbers: BTreeMap::new(),
         }
     }
 
@@ -126,6 +129,9 @@ impl FeedProgress {
                 .takes(&key.channel, record.id(), record.ts, stamp)
                 || stamp < self.start.from;
             if is_new && !is_deleted {
+                if cx.stamps.doubted > 0 && self.is_out_of_order(&key) {
+                    frames.push(Frame::text(GAP_NOTICE));
+                }
                 let frame = match message.stub {
                     Some(_) => Frame::text(GAP_NOTICE),
                     None => feed::entry(&cx.stamps, &key.channel, record, stamp),
@@ -141,6 +147,12 @@ impl FeedProgress {
         }
         frames.extend(mark.take_if(|_| !continues));
         (frames, continues)
+    }
+
+    /// A server that cannot read its archive can accept a message again, after later ones of the same origin.
+    fn is_out_of_order(&mut self, key: &FeedKey) -> bool {
+        let source = (key.id.server, key.channel.clone());
+        self.numbers.insert(source, key.id.number) >= Some(key.id.number)
     }
 
     /// The confirmation before the first batch, or a gap notice before a later one.

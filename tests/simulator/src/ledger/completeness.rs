@@ -283,8 +283,21 @@ impl Ledger<'_> {
                     && (self.may_trust_wrong_clock || !self.is_auditor(pages) && keep == "1y")
             }
         };
+        // A hole is shown at its end, which can be the origin's last message.
+        let of_channel = self
+            .messages
+            .iter()
+            .filter(|other| other.channel == message.channel)
+            .flat_map(|other| &other.copies);
+        let of_origin =
+            of_channel.filter(|other| other.id.origin == copy.id.origin && other.at() <= read_at);
+        let end = if self.is_auditor(pages) {
+            copy.date
+        } else {
+            of_origin.fold(copy.date, |end, other| end.max(other.date))
+        };
         let is_later =
-            |last: &Delivery| (copy.date + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
+            |last: &Delivery| (end + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
         let has_later = self
             .places_of(pages, message, copy)
             .any(|(_, is_later)| is_later)

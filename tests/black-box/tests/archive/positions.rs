@@ -7,6 +7,7 @@ use super::*;
 black_box::shared!(
     a_late_message_reaches_its_readers_after_a_restart,
     a_feed_gets_a_gap_after_a_crash,
+    a_file_with_stamps_keeps_its_order_and_its_cursors,
     turning_on_the_archive_adds_no_gap_to_a_complete_channel,
 );
 
@@ -69,4 +70,16 @@ fn turning_on_the_archive_adds_no_gap_to_a_complete_channel(binary: &Binary) {
     let messages = pages(&site.start("--keep 1y"), BOB, "orders", "");
     assert_eq!(column(&messages, "payload"), ["one"]);
     assert!(messages[0]["gap"].is_null());
+}
+
+/// The server of the sample got `door`, then a peer's older `water`, and then `window`. The cursors are from that run.
+fn a_file_with_stamps_keeps_its_order_and_its_cursors(binary: &Binary) {
+    let site = Site::new(binary);
+    fs::write(&site.file, include_bytes!("version-2-stamps.db")).unwrap();
+    // The messages of the sample must not expire.
+    let server = site.start("--keep forever --limit 1");
+    for (cursor, expected) in [("8EmL2Slde96z", "water window"), ("SrcjeRUxjq7D", "window")] {
+        let replay = lines(&server, BOB, &format!("family/feed?cursor={cursor}"));
+        assert_eq!(column(&replay, "payload").join(" "), expected);
+    }
 }

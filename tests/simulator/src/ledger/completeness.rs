@@ -484,10 +484,10 @@ impl Ledger<'_> {
                 };
                 if other.setup.kind == Kind::Export
                     && !self.may_fill_archive(Time::MAX)
-                    && let Some(row) =
-                        other.deliveries.iter().filter(is_current).find(|row| {
-                            !shown.contains(&row.message) && !pages.stubs.contains(&row.id)
-                        })
+                    && let Some(row) = other.deliveries.iter().filter(is_current).find(|row| {
+                        !shown.contains(&row.message)
+                            && !self.has_notice(pages, &self.messages[row.message])
+                    })
                 {
                     return pages.violates(
                         "all kinds of reader agree",

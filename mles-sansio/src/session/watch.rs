@@ -129,15 +129,12 @@ impl Overtaken {
             .changes
             .get(&channel.name)
             .filter(|change| change.ts >= hidden_before);
-        // Without peers, the id itself shows what a fault has cost (V2.3).
-        let doubted = cx.config.peering.takes_peers().then_some(cx.stamps.doubted);
         let stamps = older
             .map(|(.., stamp)| stamp)
-            .chain(change.map(|change| change.stamp))
-            .chain(doubted);
+            .chain(change.map(|change| change.stamp));
         Self {
             passed,
-            latest: stamps.max().unwrap_or(0),
+            latest: stamps.fold(cx.stamps.doubted, u64::max),
             hidden_before,
         }
     }

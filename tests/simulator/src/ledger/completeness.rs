@@ -298,10 +298,12 @@ impl Ledger<'_> {
         };
         let is_later =
             |last: &Delivery| (end + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
+        // The loss of a failed disk ends only when the disk works again (V2.5).
+        let has_end = has_arrived && self.is_healthy(server, copy.at(), read_at);
         let has_later = self
             .places_of(pages, message, copy)
             .any(|(_, is_later)| is_later)
-            || (has_arrived || self.is_auditor(pages))
+            || (has_end || self.is_auditor(pages))
                 && !copy.is_misdated()
                 && pages.deliveries.last().is_some_and(is_later);
         let is_stored = copy.receipts.iter().any(|receipt| {

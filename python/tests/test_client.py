@@ -304,7 +304,7 @@ class Feeds(unittest.TestCase):
                 ("house.a", "1", mles.HISTORY, False),
                 ("house.b", "2", mles.HISTORY, False),
                 ("house.new", "3", mles.LIVE, False),
-                ("house.a", "4", mles.MISSED, False),
+                ("house.a", "4", mles.MISSED, True),  # Z3.6: a crash may have lost messages.
                 ("house.a", "5", mles.MISSED, False),
             ],
         )

@@ -44,9 +44,9 @@ class Load:
 
     def post(self, channel: str, body: bytes, host: int = 1) -> int:
         status, answer = self.server.request(f"/mles/{channel}", body, host)
-        if status == 200:
+        if status in (200, 202):
             message = self.latest[channel] = json.loads(answer)["id"]
-            if channel.startswith("kept."):
+            if status == 200 and channel.startswith("kept."):
                 self.confirmed.append(f"/mles/{channel}/messages/{message}")
         return status
 

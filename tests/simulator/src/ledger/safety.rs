@@ -59,6 +59,13 @@ impl Ledger<'_> {
 
     fn check_dates(&self) -> Result<(), Violation> {
         for (number, message) in self.messages.iter().enumerate() {
+            // V8.2: the trusted time lags by less than the smallest error of a clock.
+            let is_behind =
+                |copy: &Accepted| copy.date + 2 * HOUR <= EPOCH + copy.at() + SKEW_MAX + SECOND;
+            if !self.may_trust_wrong_clock && message.copies.iter().any(is_behind) {
+                let evidence = format!("m{number} got the date of a clock that was behind.");
+                return Err(Violation::new("the trusted time dates messages", evidence));
+            }
             if let Some(copy) = message
                 .copies
                 .iter()

@@ -10,6 +10,7 @@ use crate::control::blocks::Blocks;
 use crate::control::buckets::Buckets;
 use crate::history::calendar::Calendar;
 use crate::history::log::DeletionLog;
+use crate::history::protection::Profile;
 use crate::history::stamps::Stamps;
 use crate::history::{self, Retention, Retentions, TrustedTime};
 
@@ -51,6 +52,8 @@ pub(crate) struct Context {
     /// Whether the runtime has passed [`history::Input::EnableRepair`], and has an archive of its own.
     pub(crate) repairs: bool,
     pub(crate) is_replica: bool,
+    /// `None` until the runtime passes [`history::Input::Describe`].
+    pub(crate) profile: Option<Profile>,
     /// Whether this run has accepted an entry from a client or a peer.
     pub(crate) has_accepted_any: bool,
     /// The most that the clock of a peer has been ahead, in microseconds.
@@ -83,6 +86,7 @@ impl Context {
             serves_feeds: false,
             repairs: false,
             is_replica: false,
+            profile: None,
             has_accepted_any: false,
             peer_lead: 0,
             links_report_losses: None,

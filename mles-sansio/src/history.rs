@@ -39,6 +39,7 @@ mod deletion;
 mod fetch;
 pub(crate) mod log;
 mod lookup;
+pub(crate) mod protection;
 pub(crate) mod repair;
 mod retention;
 mod rows;
@@ -147,6 +148,10 @@ pub enum Input {
     RestoreStamps(Box<StoredStamps>),
     /// The store may have lost messages, so each reader that resumes from an earlier position needs a gap notice (Z3.6).
     StoreFailed,
+    /// Lets a server and its replica confirm what they have of each other (V10). Pass it before the first link, and again
+    /// when the profile changes.
+    #[doc(hidden)]
+    Describe(Box<protection::Profile>),
 }
 
 /// What the node asks of the runtime.

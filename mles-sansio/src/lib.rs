@@ -280,6 +280,11 @@ pub mod internal {
             Search, State, TAG_PREFIX, Version, implicit_id, public_id,
         };
     }
+    /// What a dead disk would cost.
+    pub mod protection {
+        pub use crate::history::protection::{Coverage, Lack, Profile, Protection};
+        pub use crate::node::repair::protections;
+    }
     pub use crate::api::parse_stored_sent;
     pub use crate::history::view::{
         Coverage, Found, Page, PageRequest, Queries, Resumption, View, Visitor,

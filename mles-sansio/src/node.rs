@@ -29,7 +29,7 @@ mod invariants;
 mod publish;
 mod push;
 pub(crate) mod released;
-mod repair;
+pub(crate) mod repair;
 mod restore;
 mod silence;
 

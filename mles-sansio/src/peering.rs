@@ -128,6 +128,9 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return Ok(());
         };
+        if link.incoming_parts.is_awaited {
+            return link.incoming_parts.add(frame); // V10.6
+        }
         let Some((parsed, sent)) = wire::parse_with_sent(frame) else {
             return self.handle_extension_frame(cx, conn, frame);
         };

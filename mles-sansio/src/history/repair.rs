@@ -52,6 +52,16 @@ impl Span {
         },
     };
 
+    pub(crate) fn of(range: IdRange) -> Self {
+        Self {
+            after: EntryId {
+                server: range.server,
+                number: range.low.saturating_sub(1),
+            },
+            last: range.last(),
+        }
+    }
+
     pub(crate) fn contains(self, id: EntryId) -> bool {
         self.after < id && id <= self.last
     }
@@ -111,6 +121,8 @@ pub(crate) struct Supply {
     pub(crate) deleted: Vec<Tombstone>,
     /// The ends of what this archive cannot supply.
     pub(crate) holes: Vec<Position>,
+    /// The id and the size of each payload that is too large for the other archive.
+    pub(crate) withheld: Vec<(EntryId, u64)>,
 }
 
 impl Supply {

@@ -81,15 +81,23 @@ impl Node {
             },
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
             Input::StoreFailed => self.cx.stamps.doubt_all(), // Z3.6
+            Input::Describe(profile) => {
+                if self.cx.profile.as_ref() != Some(&profile) {
+                    self.cx.profile = Some(*profile);
+                    self.peering.links.queue_reports();
+                }
+            }
             Input::Repair => {
+                self.peering.links.withdraw_confirmations();
                 self.peering.links.repeat_surveys(&mut self.cx);
                 self.peering.links.schedule_repair(&self.cx, None);
             }
             Input::RepairLater => self.peering.links.repeat_repairs(&self.cx),
-            Input::Offer(channel) => self
-                .peering
-                .links
-                .offer(&self.cx, &channel, None, |_, _| true),
+            Input::Offer(channel) => {
+                let links = &mut self.peering.links;
+                links.record_change(&self.cx, &channel, None);
+                links.offer(&self.cx, &channel, None, |_, _| true);
+            }
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
             Input::EnableReports => self.cx.reports_storage = true,
             Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),

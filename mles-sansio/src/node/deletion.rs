@@ -122,6 +122,9 @@ impl Node {
         if matches!(cause, Cause::Local | Cause::Tombstone(_)) || is_new && cause != Cause::Restored
         {
             cx.emit_history(history::Output::Deleted(Box::new(deletion.clone())));
+            self.peering
+                .links
+                .record_change(cx, &deletion.channel, Some(deletion.range));
         }
         if is_new {
             let range = deletion.range;

@@ -6,12 +6,18 @@ use super::Node;
 use super::deletion::Cause;
 use crate::api::{ConnId, GroupId, Record};
 use crate::channel::{Mark, Noticed, Refill};
+use crate::history::protection::Protection;
 use crate::history::{
     Copies, Deletion, FetchId, Loss, Merge, Output, Position, Purpose, RepairStatus,
 };
 
 /// The sender of an older copy is not expected to send it again. In microseconds.
 const RESEND_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
+
+/// The state of each link between a server and a replica whose other end has reported, as of the node's last step.
+pub fn protections(node: &Node) -> impl Iterator<Item = Protection> {
+    node.peering.links.protections(&node.cx)
+}
 
 impl Node {
     /// The state of repair on each link whose two ends support it.
@@ -56,6 +62,12 @@ impl Node {
             return;
         };
         if let Some(merge @ Merge { channel, .. }) = merge.filter(|merge| !merge.is_empty()) {
+            let copies = merge.messages.iter().map(|message| &message.record);
+            for record in copies.chain(&merge.payloads) {
+                self.peering
+                    .links
+                    .record_change(&self.cx, channel, Some(record.id().into()));
+            }
             for (_, end) in &merge.holes {
                 self.cx.stamps.doubt(channel, end.ts);
             }

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use super::links::history::DeletionSync;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
+use super::links::parts::OutgoingParts;
 use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
     Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,
@@ -14,6 +15,7 @@ use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
 use crate::wire::link_frame::{self, Handshake, LinkFrame};
 use crate::wire::prefix_frame::{has_prefixes, with_prefixes};
+use crate::wire::repair_frame::replica::{role_of, with_role};
 use crate::wire::repair_frame::{has_repair, with_repair};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
@@ -116,6 +118,12 @@ impl Peering {
             probe,
         };
         let frame = LinkFrame::Handshake(handshake).compose();
+        let frame = match cx.profile {
+            Some(_) if cx.repairs && offers_history(cx) && !probe => {
+                with_role(&frame, cx.is_replica)
+            } // V10.1
+            Some(_) | None => frame,
+        };
         let frames = match offers_history(cx) && !probe {
             true if cx.repairs => with_repair(&with_prefixes(&with_history(&frame))).into(), // V9.1
             true => with_prefixes(&with_history(&frame)).into(),
@@ -217,6 +225,9 @@ impl Peering {
         let shares_history = offers_history(cx) && has_history(frame);
         *cx.links_report_losses.get_or_insert(true) &= shares_history;
         let repairs = shares_history && cx.repairs && has_repair(frame);
+        // V10.1
+        let peer_is_replica = role_of(frame)
+            .filter(|is_replica| repairs && cx.profile.is_some() && (*is_replica || cx.is_replica));
         let link = Link {
             node_id: handshake.uid,
             dialed_peer: peer,
@@ -246,7 +257,9 @@ impl Peering {
             retained_bytes: 0,
             deletions: shares_history.then(|| DeletionSync::new(cx)),
             names: (offers_history(cx) && has_prefixes(frame)).then(Default::default),
-            repair: repairs.then(|| self.links.open_repair(cx, handshake.uid)),
+            repair: repairs.then(|| self.links.open_repair(cx, handshake.uid, peer_is_replica)),
+            outgoing_parts: OutgoingParts::new(cx, peer_is_replica.is_some()),
+            incoming_parts: Default::default(),
             catch_ups: Default::default(),
             pause: Default::default(),
         };

@@ -22,6 +22,7 @@ mod join;
 pub(super) mod link;
 mod names;
 mod outgoing;
+pub(super) mod parts;
 mod pause;
 mod recheck;
 mod repair;

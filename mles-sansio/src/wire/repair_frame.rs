@@ -1,5 +1,6 @@
 //! Syntax of the frames with which archives repair each other (spec: V9.2).
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,7 +14,11 @@ use super::prefix_frame::{parse_names, write_names};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{EntryId, Frame, Name, NodeId};
 use crate::history::repair::{Inventory, Span, Wanted};
-use crate::history::{IdRange, Position, Tombstone};
+use crate::history::{IdRange, Position, Retention, Tombstone};
+
+pub(crate) mod replica;
+
+use replica::{Changed, Report};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RepairFrame {
@@ -24,13 +29,24 @@ pub(crate) enum RepairFrame {
     Answer {
         answer: Answer,
         is_partial: bool,
+        /// How long the sender keeps the channel (V10.5).
+        keep: Option<Retention>,
     },
+    Report(Box<Report>),
+    /// The next frame continues a payload of this size (V10.6).
+    Part {
+        size: u64,
+    },
+    /// The parts are the payload of the next message.
+    Assemble,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     /// For the channels after this name.
     Names(Name),
+    /// For the changed channels after this name (V10.2).
+    Changes(Name),
     Compare(Name, Wanted, u128),
     Get(Name, Wanted, Inventory),
 }
@@ -38,6 +54,7 @@ pub(crate) enum Request {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Answer {
     Channels(Vec<Name>),
+    Changed(Changed),
     Same,
     Differs,
     Copies(CopiesHeader),
@@ -53,6 +70,8 @@ pub(crate) struct CopiesHeader {
     pub(crate) stubs: Vec<(EntryId, u64)>,
     pub(crate) deleted: Vec<Tombstone>,
     pub(crate) holes: Vec<Position>,
+    /// The id and the size of each payload that is too large for the asker (V10.5).
+    pub(crate) withheld: Vec<(EntryId, u64)>,
 }
 
 impl RepairFrame {
@@ -60,18 +79,23 @@ impl RepairFrame {
         let (kind, fields) = match self {
             Self::Offer(names) => ("offer", channels_field(names)),
             Self::Request(request) => request.fields(),
-            Self::Answer { answer, is_partial } => {
-                let (kind, fields) = answer.fields();
-                (
-                    kind,
-                    fields
-                        + if *is_partial {
-                            r#","partial":true"#
-                        } else {
-                            ""
-                        },
-                )
+            Self::Answer {
+                answer,
+                is_partial,
+                keep,
+            } => {
+                let (kind, mut fields) = answer.fields();
+                if *is_partial {
+                    fields += r#","partial":true"#;
+                }
+                if let Some(keep) = keep {
+                    _ = write!(fields, r#","keep":"{keep}""#);
+                }
+                (kind, fields)
             }
+            Self::Report(report) => ("report", report.fields()),
+            Self::Part { size } => ("part", format!(r#","size":{size}"#)),
+            Self::Assemble => ("assemble", String::new()),
         };
         Frame::text(format!(
             r#"{{"uid":"{uid}","peer":true,"repair":"{kind}"{fields}}}"#
@@ -81,13 +105,18 @@ impl RepairFrame {
     /// Returns the frame with its sender. `None` if it is invalid or of another kind.
     pub(crate) fn parse(frame: &Frame) -> Option<(NodeId, Self)> {
         let text = text_of(frame)?;
-        let fields = ["uid", "peer", "repair", "partial", "channels", "after"];
-        let [uid, peer, kind, partial, channels, after] = json::members(text, fields).ok()?;
+        let fields = [
+            "uid", "peer", "repair", "partial", "channels", "after", "keep", "size",
+        ];
+        let [uid, peer, kind, partial, channels, after, keep, size] =
+            json::members(text, fields).ok()?;
+        let keep = keep.and_then(|keep| Retention::parse(&keep.into_string()?));
         let channels =
             || parse_names(&channels?).filter(|names| names.iter().all(|name| !name.is_empty()));
         let answer = |answer| Self::Answer {
             answer,
             is_partial: partial == Some(Value::Bool(true)),
+            keep,
         };
         let parsed = match &*kind?.into_string()? {
             "offer" => Self::Offer(channels()?),
@@ -99,6 +128,13 @@ impl RepairFrame {
             "differs" => answer(Answer::Differs),
             "copies" => answer(Answer::Copies(parse_copies(text)?)),
             "failed" => answer(Answer::Failed),
+            "changes" => Self::Request(Request::Changes(parse_name(after)?)),
+            "changed" => answer(Answer::Changed(Changed::parse(text)?)),
+            "report" => Self::Report(Box::new(Report::parse(text)?)),
+            "part" => Self::Part {
+                size: size?.into_number()?,
+            },
+            "assemble" => Self::Assemble,
             _ => return None,
         };
         (peer? == Value::Bool(true)).then_some((NodeId(hex128(&uid?.into_string()?)?), parsed))
@@ -121,6 +157,7 @@ impl Request {
     fn fields(&self) -> (&'static str, String) {
         match self {
             Self::Names(after) => ("names", format!(r#","after":"{}""#, json::escaped(after))),
+            Self::Changes(after) => ("changes", format!(r#","after":"{}""#, json::escaped(after))),
             Self::Compare(channel, wanted, digest) => (
                 "compare",
                 format!(
@@ -148,11 +185,16 @@ impl Answer {
     fn fields(&self) -> (&'static str, String) {
         match self {
             Self::Channels(names) => ("channels", channels_field(names)),
+            Self::Changed(changed) => ("changed", changed.fields()),
             Self::Same => ("same", String::new()),
             Self::Differs => ("differs", String::new()),
             Self::Failed => ("failed", String::new()),
             Self::Copies(header) => {
-                let stubs = words(header.stubs.iter().map(|(id, size)| (*id, [*size])));
+                let stubs = sizes(&header.stubs);
+                let withheld = match &header.withheld[..] {
+                    [] => String::new(),
+                    list => format!(r#","withheld":"{}""#, sizes(list)),
+                };
                 let deleted = words(
                     header
                         .deleted
@@ -163,7 +205,7 @@ impl Answer {
                 (
                     "copies",
                     format!(
-                        r#","last":"{last}","count":{count},"stubs":"{stubs}","tombstones":"{deleted}","holes":"{holes}""#
+                        r#","last":"{last}","count":{count}{withheld},"stubs":"{stubs}","tombstones":"{deleted}","holes":"{holes}""#
                     ),
                 )
             }
@@ -226,6 +268,10 @@ fn ranges(list: &[IdRange]) -> String {
     words(list.iter().map(|range| (range.first(), [range.high])))
 }
 
+fn sizes(list: &[(EntryId, u64)]) -> String {
+    words(list.iter().map(|(id, size)| (*id, [*size])))
+}
+
 fn holes(list: &[Position]) -> String {
     words(list.iter().map(|end| (end.id, [end.ts])))
 }
@@ -269,9 +315,16 @@ fn parse_word<const N: usize>(word: &str) -> Option<(EntryId, [u64; N])> {
     parts.next().is_none().then_some((id, numbers))
 }
 
-/// The ids must rise, and none may have the number 0.
 fn parse_list<const N: usize, T>(
     list: Option<Value<'_>>,
+    item: impl Fn(EntryId, [u64; N]) -> Option<T>,
+) -> Option<Vec<T>> {
+    parse_words(&list?.into_string()?, item)
+}
+
+/// The ids must rise, and none may have the number 0.
+fn parse_words<const N: usize, T>(
+    list: &str,
     item: impl Fn(EntryId, [u64; N]) -> Option<T>,
 ) -> Option<Vec<T>> {
     let mut previous = Span::ALL.after;
@@ -280,11 +333,7 @@ fn parse_list<const N: usize, T>(
         let rises = core::mem::replace(&mut previous, id) < id;
         item(id, numbers).filter(|_| rises && id.number > 0)
     };
-    list?
-        .into_string()?
-        .split_ascii_whitespace()
-        .map(parse)
-        .collect()
+    list.split_ascii_whitespace().map(parse).collect()
 }
 
 fn parse_bound(value: Option<Value<'_>>) -> Option<EntryId> {
@@ -350,12 +399,17 @@ fn parse_get(text: &str) -> Option<Request> {
 }
 
 fn parse_copies(text: &str) -> Option<CopiesHeader> {
-    let [last, count, stubs, deleted, holes] =
-        json::members(text, ["last", "count", "stubs", "tombstones", "holes"]).ok()?;
+    let [last, count, stubs, deleted, holes, withheld] = json::members(
+        text,
+        ["last", "count", "stubs", "tombstones", "holes", "withheld"],
+    )
+    .ok()?;
+    let sizes = |list| parse_list(list, |id, [size]| Some((id, size)));
     Some(CopiesHeader {
         last: parse_bound(last)?,
         count: count?.into_number()?,
-        stubs: parse_list(stubs, |id, [size]| Some((id, size)))?,
+        stubs: sizes(stubs)?,
+        withheld: withheld.map_or(Some(Vec::new()), |list| sizes(Some(list)))?,
         deleted: parse_list(deleted, |first, [high, newest]| {
             Some(Tombstone::new(range(first, high)?, newest))
         })?,

@@ -316,7 +316,14 @@ impl Server {
     pub(super) fn link(&mut self, uid: NodeId, has_history: bool) -> Peer {
         self.conns += 1;
         self.step(opened(self.conns, Role::Peer(NONCES)));
-        self.shake_hands(uid, has_history)
+        self.shake_hands(uid, has_history, json!({}))
+    }
+
+    /// A peer with the extension links below the node, with further fields in its handshake.
+    pub(super) fn link_with(&mut self, uid: NodeId, further: Value) -> Peer {
+        self.conns += 1;
+        self.step(opened(self.conns, Role::Peer(NONCES)));
+        self.shake_hands(uid, true, further)
     }
 
     /// A peer with the extension links below the node, and joins the channel without entries.
@@ -334,10 +341,10 @@ impl Server {
         self.wait(Duration::ZERO);
         self.conns += 1;
         self.step(opened(self.conns, Role::Dialed { peer, nonces }));
-        self.shake_hands(uid, true)
+        self.shake_hands(uid, true, json!({}))
     }
 
-    fn shake_hands(&mut self, uid: NodeId, has_history: bool) -> Peer {
+    fn shake_hands(&mut self, uid: NodeId, has_history: bool, further: Value) -> Peer {
         let key = self.world.node.config().peering.key.as_ref();
         let auth = format!(
             "{:016x}",
@@ -348,6 +355,9 @@ impl Server {
         if has_history {
             (fields["history"], fields["prefixes"]) = (1.into(), true.into());
             fields["repair"] = 1.into();
+        }
+        for (name, value) in further.as_object().unwrap() {
+            fields[name] = value.clone();
         }
         let peer = Peer { conn, uid };
         self.tell(peer, fields);

@@ -8,6 +8,7 @@ use super::harness::{A, B, C, HOUR, Peer, SECOND, Server, TOKEN, config, erase, 
 use super::store::ROOM;
 use crate::common::{START, replayed, text_of};
 
+mod replicas;
 mod rounds;
 
 const FIRST: &str = "000000000000.0";

@@ -80,7 +80,7 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 12] = [
+const DOCUMENTS: [(&str, &str); 13] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
@@ -92,6 +92,7 @@ const DOCUMENTS: [(&str, &str); 12] = [
     ("http.md", include_str!("../../../spec/http.md")),
     ("history.md", include_str!("../../../spec/history.md")),
     ("repair.md", include_str!("../../../spec/repair.md")),
+    ("replicas.md", include_str!("../../../spec/replicas.md")),
     ("push.md", include_str!("../../../spec/push.md")),
     ("private.md", include_str!("../../../spec/private.md")),
     ("devices.md", include_str!("../../../spec/devices.md")),

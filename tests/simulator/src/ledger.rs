@@ -11,6 +11,7 @@ mod damage;
 mod faults;
 mod notices;
 pub(crate) mod planted;
+pub(crate) mod protection;
 mod safety;
 mod sequence;
 

@@ -11,6 +11,7 @@ mod damage;
 mod generate;
 pub(crate) mod mesh;
 mod port;
+pub(crate) mod small_replica;
 mod stage;
 
 /// Virtual time, in microseconds since the start of the run.

@@ -30,6 +30,7 @@ mod network;
 mod peering;
 mod ports;
 mod processes;
+mod protection;
 mod recording;
 mod requests;
 mod servers;
@@ -123,7 +124,11 @@ fn execute(
         let mut world = World::new(&plan.setup, folder, detail, &mut story, recording);
         let mut faults_end = 0;
         for step in &plan.steps {
+            let has_paused = step.at > world.now() + SECOND;
             world.run_until(step.at);
+            if has_paused {
+                world.check_protection();
+            }
             world.act(step);
             faults_end = faults_end.max(step.at + step.lasts);
         }

@@ -27,9 +27,14 @@ pub(super) fn supply<R: Rows>(
     // `too_old` has the last such message of each server.
     let (mut messages, mut too_old) = (Vec::new(), BTreeMap::new());
     let (mut examined, mut stubs, mut cost) = (0, 0, 0);
+    let mut withheld = Vec::new();
     rows.scan(Scan::from_id(span.first()), &mut |mut message| {
         let id = message.record.id();
-        if id > span.last || examined == SPAN_ROWS || stubs == LIST_MAX || cost >= fetch.bytes {
+        if id > span.last
+            || examined == SPAN_ROWS
+            || withheld.len().max(stubs) == LIST_MAX
+            || cost >= fetch.bytes
+        {
             span.end_before(id);
             return ControlFlow::Break(());
         }
@@ -41,6 +46,13 @@ pub(super) fn supply<R: Rows>(
             return ControlFlow::Continue(());
         }
         let size = message.apply_stubs(Some(wanted.max));
+        if let Some(stub) = message.stub
+            && !stub.is_expired
+            && stub.size > wanted.max
+            && message.record.ts >= start
+        {
+            withheld.push((id, stub.size)); // V10.5
+        }
         if message.record.ts < start {
             too_old.insert(id.server, Position::of(&message.record));
         } else if size > 0 || !covers(&peer.stubs, id.into()) {
@@ -65,6 +77,7 @@ pub(super) fn supply<R: Rows>(
     holes.extend(unsettled_holes(rows, &doubts, peer)?);
     fit_holes(&mut holes, &mut span, LIST_MAX);
     messages.retain(|message| span.contains(message.record.id()));
+    withheld.retain(|(id, _)| span.contains(*id));
     deleted.retain(|tombstone| {
         within(tombstone.range, span).is_some_and(|part| !covers(&peer.deleted, part))
     });
@@ -93,6 +106,7 @@ pub(super) fn supply<R: Rows>(
         messages,
         deleted,
         holes,
+        withheld,
     })
 }
 

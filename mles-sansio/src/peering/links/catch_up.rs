@@ -83,6 +83,18 @@ impl Links {
         batch: &mut Batch,
     ) -> Option<()> {
         let link = self.by_conn.get_mut(&conn)?;
+        let turn = link
+            .catch_ups
+            .turn
+            .iter()
+            .filter(|turn| turn.group == group);
+        let mut messages = turn
+            .flat_map(|turn| &turn.answer)
+            .flat_map(|answer| &answer.messages);
+        if messages.any(|message| link.outgoing_parts.delays(&message.record)) {
+            link.outgoing_parts.wait(group);
+            return None;
+        }
         let is_answered = |turn: &mut Turn| turn.group == group && turn.answer.is_some();
         if let Some(turn) = link.catch_ups.turn.take_if(is_answered) {
             link.finish_turn(cx, turn, batch);

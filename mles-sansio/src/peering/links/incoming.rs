@@ -18,11 +18,14 @@ impl Links {
         cx: &mut Context,
         conn: ConnId,
         (label, sent): (Label, Option<Sent>),
-        frame: Frame,
+        mut frame: Frame,
     ) -> Result<Option<(GroupId, Accepted)>, Closing> {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return Ok(None);
         };
+        link.incoming_parts
+            .complete(&mut frame)
+            .map_err(Closing::Violation)?;
         if frame.payload.len() as u64 > cx.config.peering.max_payload {
             return Err(Closing::Violation(Violation::LinkPayloadTooBig)); // F1.5
         }

@@ -9,6 +9,7 @@ use super::catch_up::CatchUps;
 use super::channel_sync::{self, ChannelSync};
 use super::history::DeletionSync;
 use super::names::NameSync;
+use super::parts::{IncomingParts, OutgoingParts};
 use super::pause::Pause;
 use super::repair::Repair;
 use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
@@ -68,6 +69,8 @@ pub(crate) struct Link {
     pub(crate) repair: Option<Box<Repair>>,
     pub(crate) catch_ups: CatchUps,
     pub(crate) pause: Pause,
+    pub(crate) outgoing_parts: OutgoingParts,
+    pub(crate) incoming_parts: IncomingParts,
 }
 
 /// This node's end of a link.
@@ -193,6 +196,7 @@ impl Link {
             || !self.control_queue.is_empty()
             || !self.ready_channels.is_empty()
             || self.scan.is_some()
+            || self.outgoing_parts.is_busy()
             || self.repair.as_ref().is_some_and(|repair| repair.has_work)
     }
 
@@ -206,6 +210,7 @@ impl Link {
         let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
         (suspected, &self.awaited_payload, self.deletions).hash(state);
         (&self.names, self.pause).hash(state);
+        (&self.outgoing_parts, &self.incoming_parts).hash(state);
         self.catch_ups.hash(now, state);
         self.repair
             .iter()

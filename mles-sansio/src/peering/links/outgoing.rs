@@ -50,7 +50,10 @@ impl Links {
         {
             let frame = match control {
                 Control::Path => path_frame(false),
-                Control::Turn | Control::ConfirmTurn => path_frame(true),
+                Control::Turn | Control::ConfirmTurn => {
+                    link.write_all_parts(cx, &mut batch);
+                    path_frame(true)
+                }
                 Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
             };
             batch.put(frame.compose());
@@ -80,10 +83,36 @@ impl Links {
             && let Some(group) = link.next_ready_channel()
         {
             channels += 1;
-            self.write_channel(cx, conn, group, &mut batch);
+            self.write_or_hold_channel(cx, conn, group, &mut batch);
         }
         self.write_repair(cx, conn, &mut batch);
+        if let Some(link) = self.by_conn.get_mut(&conn) {
+            link.write_part(cx, &mut batch);
+        }
         batch.frames
+    }
+
+    /// Adds the frames of a channel, unless they have to follow the parts of a large payload (V10.6).
+    fn write_or_hold_channel(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        group: GroupId,
+        batch: &mut Batch,
+    ) -> Option<()> {
+        let name = cx.channels.get(group)?.name.clone();
+        let parts = &mut self.by_conn.get_mut(&conn)?.outgoing_parts;
+        if parts.holds(cx, &name) {
+            parts.wait(group);
+            return None;
+        }
+        let start = batch.frames.len();
+        self.write_channel(cx, conn, group, batch);
+        self.by_conn
+            .get_mut(&conn)?
+            .outgoing_parts
+            .divert(cx, &name, batch, start);
+        Some(())
     }
 
     /// Checks the next channel in the scan for channels to join on a new upstream link. Returns
@@ -183,6 +212,10 @@ impl Links {
         let (mut more, mut ahead) = (false, false);
         while let Some(entry) = sync.next_entry(&channel.history) {
             more = batch.is_full() || batch.frames.len() >= share;
+            if link.outgoing_parts.delays(&entry) {
+                link.outgoing_parts.wait(group);
+                more = true;
+            }
             if more {
                 break;
             }
@@ -259,8 +292,10 @@ impl Links {
 
 #[derive(Default)]
 pub(super) struct Batch {
-    frames: Vec<Frame>,
+    pub(super) frames: Vec<Frame>,
     bytes: usize,
+    /// The index of the current channel's largest payload.
+    pub(super) largest_payload: Option<usize>,
 }
 
 impl Batch {
@@ -278,7 +313,18 @@ impl Batch {
             ts: entry.ts,
         };
         self.put(label.compose(sent));
+        let is_smaller =
+            |index: usize| self.frames[index].payload.len() < entry.frame.payload.len();
+        if self.largest_payload.is_none_or(is_smaller) {
+            self.largest_payload = Some(self.frames.len());
+        }
         self.put(entry.frame);
+    }
+
+    pub(super) fn split_off(&mut self, start: usize) -> Vec<Frame> {
+        let rest = self.frames.split_off(start);
+        self.bytes -= rest.iter().map(|frame| frame.payload.len()).sum::<usize>();
+        rest
     }
 
     fn is_full(&self) -> bool {

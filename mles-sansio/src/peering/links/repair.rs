@@ -16,10 +16,15 @@ use crate::history::{Fetch, FetchId, Fetched, Merge, Output, Purpose, RepairStat
 use crate::wire::repair_frame::{Answer, RepairFrame};
 
 mod asker;
+mod changes;
+mod findings;
+mod replica;
 mod rounds;
 mod supplier;
 
 use asker::Asker;
+use changes::Changes;
+use replica::Reports;
 use rounds::Rounds;
 use supplier::Supplier;
 
@@ -30,17 +35,31 @@ pub(super) const ROUNDS: GroupId = GroupId::SILENCE;
 pub(crate) struct Repair {
     asker: Asker,
     supplier: Supplier,
+    reports: Reports,
     /// Whether the next batch may get a frame. An answer that waits for its channel follows that channel's frames.
     pub(super) has_work: bool,
 }
 
 /// The rounds with the peers whose links have ended most recently.
 #[derive(Clone, Debug, Default)]
-pub(super) struct FormerPeers(VecDeque<Rounds>);
+pub(super) struct FormerPeers(VecDeque<FormerPeer>);
+
+#[derive(Clone, Debug)]
+struct FormerPeer {
+    rounds: Rounds,
+    changes: Option<Changes>,
+}
 
 impl FormerPeers {
+    fn changes(&mut self) -> impl Iterator<Item = &mut Changes> {
+        self.0.iter_mut().flat_map(|peer| &mut peer.changes)
+    }
+
     pub(super) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        self.0.iter().for_each(|rounds| rounds.hash(now, state));
+        for peer in &self.0 {
+            peer.rounds.hash(now, state);
+            peer.changes.iter().for_each(|changes| changes.hash(state));
+        }
     }
 }
 
@@ -54,8 +73,14 @@ impl Repair {
         let Self {
             asker,
             supplier,
+            reports,
             has_work,
         } = self;
+        reports.hash(state);
+        supplier
+            .changes
+            .iter()
+            .for_each(|changes| changes.hash(state));
         asker.rounds.hash(now, state);
         (
             discriminant(&asker.state),
@@ -85,26 +110,55 @@ impl Links {
     }
 
     /// For a new link. A peer that has not restarted continues its rounds (V9.3).
-    pub(crate) fn open_repair(&mut self, cx: &Context, node: NodeId) -> Box<Repair> {
-        let known = self
-            .former_peers
-            .0
-            .iter()
-            .position(|rounds| rounds.status.node == node);
-        let mut rounds = known
+    /// `peer_is_replica` is `None` unless V10 applies.
+    pub(crate) fn open_repair(
+        &mut self,
+        cx: &Context,
+        node: NodeId,
+        peer_is_replica: Option<bool>,
+    ) -> Box<Repair> {
+        let protects = peer_is_replica.is_some();
+        let is_same = |peer: &FormerPeer| {
+            peer.rounds.status.node == node && peer.changes.is_some() == protects
+        };
+        let known = self.former_peers.0.iter().position(is_same);
+        if protects && known.is_none() {
+            // A peer has probably restarted, and its former id will never return.
+            self.former_peers
+                .changes()
+                .for_each(|changes| changes.forget(cx.now.mono));
+        }
+        let FormerPeer {
+            mut rounds,
+            changes,
+        } = known
             .and_then(|index| self.former_peers.0.remove(index))
-            .unwrap_or_else(|| Rounds::new(node, cx.now.mono));
-        rounds.repeat(cx.now.mono);
+            .unwrap_or_else(|| FormerPeer {
+                rounds: Rounds::new(node, cx.now.mono, protects),
+                changes: protects.then(Changes::default),
+            });
+        rounds.resume(cx.now.mono);
         self.rechecks.add(cx.now.mono, ROUNDS);
         Box::new(Repair {
             asker: Asker::new(rounds),
-            supplier: Supplier::default(),
-            has_work: false,
+            supplier: Supplier {
+                changes,
+                ..Supplier::default()
+            },
+            reports: Reports {
+                peer_is_replica: peer_is_replica == Some(true),
+                received: None,
+                is_due: protects,
+            },
+            has_work: protects,
         })
     }
 
     pub(crate) fn close_repair(&mut self, cx: &Context, repair: Repair) {
-        self.former_peers.0.push_front(repair.asker.rounds);
+        self.former_peers.0.push_front(FormerPeer {
+            rounds: repair.asker.rounds,
+            changes: repair.supplier.changes,
+        });
         self.former_peers.0.truncate(cx.config.peering.links);
     }
 
@@ -127,8 +181,12 @@ impl Links {
         if let Some(due) = repair.asker.proceed(cx, conn) {
             self.rechecks.add(due, ROUNDS);
         }
+        if let Some(findings) = &mut repair.asker.rounds.findings {
+            repair.reports.is_due |= core::mem::take(&mut findings.has_news);
+        }
         if repair.asker.unsent.is_some()
-            || matches!(repair.supplier.state, supplier::State::Ready { .. })
+            || repair.reports.is_due
+            || repair.supplier.answered_channel().is_some()
         {
             self.wake_repair(conn);
         }
@@ -149,7 +207,8 @@ impl Links {
             .by_conn
             .values_mut()
             .filter_map(|link| Some(&mut link.repair.as_mut()?.asker.rounds));
-        for rounds in linked.chain(&mut self.former_peers.0) {
+        let former = self.former_peers.0.iter_mut().map(|peer| &mut peer.rounds);
+        for rounds in linked.chain(former) {
             match channel {
                 Some(name) => rounds.add(name.clone(), cx.now.mono, cx.config.peering.channels),
                 None => rounds.add_all_with_offers(cx.now.mono),
@@ -158,9 +217,16 @@ impl Links {
         }
     }
 
+    /// The archive has left out a payload, which may be one of the copies that it is storing.
     pub(crate) fn repeat_repairs(&mut self, cx: &Context) {
         for conn in Vec::from_iter(self.by_conn.keys().copied()) {
             self.repeat_repair(cx, conn);
+            if let Some(repair) = self.repair_mut(conn)
+                && repair.protects()
+                && matches!(repair.asker.state, asker::State::Storing(..))
+            {
+                repair.asker.rounds.note_incomplete();
+            }
         }
     }
 
@@ -204,9 +270,10 @@ impl Links {
         record: &Record,
         from: Option<ConnId>,
     ) {
-        if self.by_conn.is_empty() {
+        if self.by_conn.is_empty() && self.former_peers.0.is_empty() {
             return;
         }
+        self.record_entry(cx, name, record);
         self.offer(cx, name, Some(group), |conn, sync| match sync {
             None
             | Some(ChannelSync {
@@ -254,10 +321,16 @@ impl Links {
         frame: RepairFrame,
     ) -> Result<(), Violation> {
         let link = self.by_conn.get_mut(&conn).ok_or(Violation::LinkFrame)?;
+        let repair = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?;
+        let protects = repair.protects();
         let Repair {
             asker, supplier, ..
-        } = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?;
+        } = repair;
         match frame {
+            RepairFrame::Report(report) => repair.handle_report(cx, report)?,
+            RepairFrame::Part { size } if protects => link.incoming_parts.announce(cx, size)?,
+            RepairFrame::Assemble if protects => link.incoming_parts.assemble()?,
+            RepairFrame::Part { .. } | RepairFrame::Assemble => return Err(Violation::LinkFrame), // V10.1
             RepairFrame::Offer(names) => {
                 for name in names.into_iter().filter(|name| kept(cx, name).is_some()) {
                     asker
@@ -268,14 +341,19 @@ impl Links {
             RepairFrame::Request(request) => {
                 supplier.handle_request(cx, conn, request, link.max_payload)?
             }
-            RepairFrame::Answer { answer, is_partial } => {
+            RepairFrame::Answer {
+                answer,
+                is_partial,
+                keep,
+            } => {
                 if let (Answer::Differs, Some(name)) = (&answer, asker.rounds.channel_to_offer()) {
                     supplier.offer(name, cx.config.peering.channels); // V9.3
                 }
-                asker.handle_answer(answer)?;
                 if is_partial {
                     asker.rounds.note_incomplete();
                 }
+                asker.note_retention(cx, keep);
+                asker.handle_answer(answer, cx.now.mono)?;
             }
         }
         self.continue_repair(cx, conn);
@@ -337,30 +415,40 @@ impl Links {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
-        let Some(Repair {
+        let Some(repair) = link.repair.as_deref_mut() else {
+            return;
+        };
+        repair.write_report(cx, batch);
+        let Repair {
             asker,
             supplier,
             has_work,
-        }) = link.repair.as_deref_mut()
-        else {
-            return;
-        };
+            ..
+        } = repair;
         if let Some(request) = asker.unsent.take() {
             batch.put(RepairFrame::Request(request).compose(cx.node_id));
         }
         supplier.write_offer(cx, batch);
         *has_work = !supplier.unsent_offers.is_empty();
-        if let supplier::State::Ready { channel, .. } = &supplier.state {
+        if let Some(channel) = &supplier.answered_channel() {
             let sync = cx
                 .channels
                 .id(channel)
                 .and_then(|group| link.channels.get(&group));
+            let parts = &mut link.outgoing_parts;
             let is_busy = link.scan.is_some()
+                || parts.holds(cx, channel)
+                || supplier
+                    .copies()
+                    .iter()
+                    .any(|copy| parts.delays(&copy.record))
                 || !link.ready_channels.is_empty()
                 || link.deletions.is_some_and(|sync| sync.is_due);
             // V9.5: a copy must not overtake the delivery of the same message.
             if !is_busy && sync.is_none_or(ChannelSync::is_up_to_date) {
+                let start = batch.frames.len();
                 supplier.write_answer(cx, batch);
+                parts.divert(cx, channel, batch, start);
             }
         }
     }

@@ -139,6 +139,12 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Z3.5", STAMPS),
     ("Z3.6", STAMPS),
     ("V9.9", "the tester cannot make a server a replica"),
+    ("V10.1", "the tester does not act as a replica"),
+    ("V10.2", "the tester does not act as a replica"),
+    ("V10.3", "the tester does not act as a replica"),
+    ("V10.4", "the tester does not act as a replica"),
+    ("V10.5", "the tester does not act as a replica"),
+    ("V10.6", "the tester does not act as a replica"),
     (
         "L3.8",
         "how much memory a session holds does not show in what the server sends; what bounds it that shows is judged by L3.1 to L3.4",

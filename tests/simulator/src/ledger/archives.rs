@@ -6,7 +6,7 @@ use super::{Id, Ledger, Violation};
 use crate::plan::{Action, CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
 
 /// One channel in the file of a server.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Archive {
     pub(crate) server: usize,
     pub(crate) rows: BTreeMap<Id, Row>,
@@ -14,6 +14,7 @@ pub(crate) struct Archive {
     pub(crate) holes: [BTreeMap<Id, u64>; 3],
 }
 
+#[derive(Clone, Copy)]
 pub(crate) struct Row {
     pub(crate) date: u64,
     pub(crate) has_payload: bool,

@@ -3,6 +3,7 @@
 use fastrand::Rng;
 
 use super::mesh::is_mesh;
+use super::small_replica::has_small_replica;
 use super::{
     Action, HOUR, Key, Kind, Limits, MILLISECOND, Plan, Properties, ReaderSetup, SECOND, SKEW_MAX,
     ServerSetup, Setup, Step, Target,
@@ -88,6 +89,7 @@ impl Plan {
         }
         .with_damage()
         .with_mesh()
+        .with_small_replica()
     }
 }
 
@@ -114,7 +116,13 @@ fn setup(rng: &mut Rng, seed: u64) -> Setup {
         pick(rng, &[1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]),
         1 + below(rng, 3),
     );
-    let servers = if is_mesh(seed) { 3 } else { servers };
+    let servers = if is_mesh(seed) {
+        3
+    } else if has_small_replica(seed) {
+        2
+    } else {
+        servers
+    };
     let retentions = [
         "forever", "forever", "forever", "1y", "1y", "1h", "latest", "", "",
     ];

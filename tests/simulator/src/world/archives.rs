@@ -56,7 +56,7 @@ impl World<'_> {
         }
     }
 
-    fn read_archive(&self, server: usize) -> rusqlite::Result<Vec<Archive>> {
+    pub(super) fn read_archive(&self, server: usize) -> rusqlite::Result<Vec<Archive>> {
         let mut channels = Vec::from_iter((0..self.setup.channels).map(|_| Archive {
             server,
             ..Archive::default()

@@ -35,9 +35,13 @@ impl World<'_> {
             true => Ok(()),
             false => {
                 self.await_repairs();
+                self.await_protection()?;
                 self.compare_archives()
             }
         };
+        if self.has_small_replica() {
+            return Ok(());
+        }
         self.tell(Detail::Steps, || {
             "New readers start on every server, and each channel gets further messages.".to_owned()
         });
@@ -110,6 +114,7 @@ impl World<'_> {
             self.export(server, channel);
         }
         self.await_repairs();
+        self.await_protection()?;
         self.activity = 0;
         self.run_for(30 * SECOND);
         if self.activity > IDLE_ACTIVITY * servers as u64 {

@@ -46,6 +46,8 @@ pub(super) struct Pipe {
     pub(super) outbox: usize,
     /// The previous frame, which on a link describes the next one.
     pub(super) previous: Option<Frame>,
+    /// The message whose payload has last been sent ahead (V10.6).
+    pub(super) sent_ahead: Option<usize>,
 }
 
 impl Pipe {
@@ -72,6 +74,7 @@ impl World<'_> {
                 is_paused: false,
                 outbox: 0,
                 previous: None,
+                sent_ahead: None,
             });
         }
         self.pipes.len() - 2

@@ -363,6 +363,12 @@ impl World<'_> {
             incoming.previous.replace(frame.clone()),
             number_in(&frame.payload),
         );
+        let is_part = label
+            .as_ref()
+            .is_some_and(|label| label.payload.windows(6).any(|word| word == br#""part""#));
+        incoming.sent_ahead = message.filter(|_| is_part).or(incoming.sent_ahead);
+        let message = message.or(incoming.sent_ahead.filter(|_| frame.payload.is_empty()));
+        self.count(Rare::PayloadIsSentAhead, is_part);
         self.ledger.has_loss_on_link |= frame.payload.ends_with(b"]}}"); // V5.3
         if frame.payload.starts_with(b"{")
             && frame.payload.windows(8).any(|word| word == br#""copies""#)

@@ -16,7 +16,7 @@ use super::network::End;
 use super::processes::Process;
 use super::{Detail, World};
 use crate::machine::{Clock, Machine, empty, lock};
-use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time};
+use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time, small_replica};
 use crate::threads::{Threads, WriterThread};
 use crate::trace::Tap;
 
@@ -128,6 +128,7 @@ impl World<'_> {
             format!("Process({index}) of server {server} has the id {uid}.")
         });
         self.input(index, self.rules());
+        self.describe_process(index);
         self.list_peers(index);
     }
 
@@ -156,7 +157,11 @@ impl World<'_> {
         let rules = rules.filter_map(|(name, keep)| {
             Some((Channels::One((*name).into()), Retention::parse(keep)?))
         });
-        let node = Node::new(self.config(), &self.seed(server, generation));
+        let mut config = self.config();
+        if self.has_small_replica() {
+            small_replica::limit(&mut config, setup.is_replica);
+        }
+        let node = Node::new(config, &self.seed(server, generation));
         let (uid, bytes) = (
             node.uid(),
             self.setup.limits.archive_bytes.unwrap_or(4 << 30),

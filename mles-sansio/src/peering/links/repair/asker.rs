@@ -34,6 +34,8 @@ pub(super) enum State {
     Idle,
     /// The peer lists its channels after this name.
     Listing(Name),
+    /// The peer lists its changes after this name.
+    ListingChanges(Name),
     Reading(FetchId, Name),
     Comparing(Span),
     Getting(Box<Copies>),
@@ -65,20 +67,24 @@ impl Asker {
                     (self.unsent, self.state) =
                         (Some(Request::Names(name.clone())), State::Listing(name))
                 }
-                Task::Compare { channel, after } => self.read(cx, conn, channel, after),
+                Task::ListChangesAfter(name) => {
+                    self.unsent = Some(Request::Changes(name.clone()));
+                    self.state = State::ListingChanges(name);
+                }
+                Task::Compare { channel, span } => self.read(cx, conn, channel, span),
             }
         }
         None
     }
 
-    fn read(&mut self, cx: &mut Context, conn: ConnId, channel: Name, after: EntryId) {
+    fn read(&mut self, cx: &mut Context, conn: ConnId, channel: Name, span: Span) {
         let Some(keep) = kept(cx, &channel) else {
-            return self.advance(Span::ALL.last);
+            return self.skip_channel();
         };
         let wanted = Wanted {
             span: Span {
-                after,
-                last: self.differs_until.unwrap_or(Span::ALL.last),
+                last: self.differs_until.unwrap_or(span.last),
+                ..span
             },
             start: keep.expired_before(cx.now.unix),
             max: largest_payload(cx),
@@ -94,6 +100,24 @@ impl Asker {
     fn advance(&mut self, last: EntryId) {
         self.differs_until.take_if(|end| *end <= last);
         self.rounds.advance(last);
+    }
+
+    /// This archive does not take the current channel.
+    fn skip_channel(&mut self) {
+        if let Some(findings) = &mut self.rounds.findings {
+            findings.note_unkept(); // V10.5
+        }
+        self.advance(Span::ALL.last);
+    }
+
+    /// The peer has said how long it keeps the current channel.
+    pub(super) fn note_retention(&mut self, cx: &Context, peers: Option<Retention>) {
+        if let Some(peers) = peers
+            && let Some(own) = self.rounds.channel().and_then(|name| kept(cx, name))
+            && let Some(findings) = &mut self.rounds.findings
+        {
+            findings.note_retentions(own, peers);
+        }
     }
 
     fn give_up_channel(&mut self) {
@@ -123,7 +147,7 @@ impl Asker {
                     is_archived: false, ..
                 }),
                 Progress::End,
-            ) if !takes(&channel) => return self.advance(Span::ALL.last), // V9.3
+            ) if !takes(&channel) => return self.skip_channel(), // V9.3
             (
                 Some(Reply::Inventory {
                     wanted, inventory, ..
@@ -132,7 +156,9 @@ impl Asker {
             ) => (wanted, inventory),
             _ => return self.give_up_channel(),
         };
-        if self.differs_until.is_none() && inventory != Inventory::default() {
+        if self.rounds.is_at_change()
+            || self.differs_until.is_none() && inventory != Inventory::default()
+        {
             self.rounds.count_span();
             self.unsent = Some(Request::Compare(channel, wanted, inventory.digest()));
             self.state = State::Comparing(wanted.span);
@@ -146,6 +172,7 @@ impl Asker {
             messages: Vec::new(),
             deleted: Vec::new(),
             holes: Vec::new(),
+            withheld: Vec::new(),
         };
         let (id, asked) = (fetched.id, inventory.holes.clone());
         self.differs_until.get_or_insert(wanted.span.last);
@@ -159,7 +186,7 @@ impl Asker {
         }));
     }
 
-    pub(super) fn handle_answer(&mut self, answer: Answer) -> Result<(), Violation> {
+    pub(super) fn handle_answer(&mut self, answer: Answer, now: Instant) -> Result<(), Violation> {
         match (core::mem::take(&mut self.state), answer) {
             _ if self.unsent.is_some() => return Err(Violation::LinkFrame),
             (State::Listing(after), Answer::Channels(names))
@@ -173,6 +200,18 @@ impl Asker {
             (State::Listing(_), Answer::Failed) => {
                 self.rounds.note_incomplete();
                 self.rounds.add_listed(Vec::new());
+            }
+            (State::ListingChanges(after), Answer::Changed(changed))
+                if [&after]
+                    .into_iter()
+                    .chain(changed.channels.iter().map(|(name, _)| name))
+                    .is_sorted_by(|one, next| one < next) =>
+            {
+                self.rounds.add_changed(changed, now);
+            }
+            (State::ListingChanges(_), Answer::Failed) => self.rounds.give_up_changes(),
+            (State::Comparing(_), Answer::Differs) if self.rounds.is_at_change() => {
+                self.rounds.widen_change()
             }
             (State::Comparing(span), Answer::Same) => self.advance(span.last),
             (State::Comparing(span), Answer::Differs) => self.differs_until = Some(span.last),
@@ -246,6 +285,9 @@ impl Asker {
         };
         let supply = &mut copies.supply;
         (supply.last, supply.deleted, supply.holes) = (header.last, header.deleted, header.holes);
+        if let Some(findings) = &mut self.rounds.findings {
+            findings.note_withheld(&header.withheld);
+        }
         if supply.postpone_future(&copies.asked, cx.trusted_now().unix) {
             self.rounds.note_incomplete();
         }

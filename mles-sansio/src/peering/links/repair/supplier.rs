@@ -3,11 +3,12 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use super::changes::Changes;
 use super::{kept, request};
 use crate::api::{ConnId, Name, Violation};
 use crate::context::Context;
 use crate::history::repair::{NAMES_BYTES, Query, Reply, Span, Supply, Wanted};
-use crate::history::{FetchId, Fetched, Progress};
+use crate::history::{Archived, FetchId, Fetched, Progress};
 use crate::peering::links::outgoing::Batch;
 use crate::wire::repair_frame::{Answer, CopiesHeader, RepairFrame, Request};
 
@@ -17,6 +18,8 @@ pub(super) struct Supplier {
     pub(super) offered: BTreeSet<Name>,
     pub(super) unsent_offers: Vec<Name>,
     pub(super) state: State,
+    /// Present if V10 applies to the link.
+    pub(super) changes: Option<Changes>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -24,6 +27,8 @@ pub(super) enum State {
     #[default]
     Idle,
     Reading(FetchId, Name),
+    /// The answer to a request for changes.
+    Listed(Answer),
     /// Without a reply, the archive has failed.
     Ready {
         channel: Name,
@@ -63,6 +68,18 @@ impl Supplier {
             is_partial: false,
         };
         self.state = match asked {
+            Request::Changes(after) => {
+                let changes = self.changes.as_mut().ok_or(Violation::LinkFrame)?; // V10.1
+                if after.is_empty() {
+                    cx.repair_requests += 1;
+                    changes.begin_list(cx.repair_requests, cx.now.mono); // V10.2
+                }
+                State::Listed(
+                    changes
+                        .list_after(&after)
+                        .map_or(Answer::Failed, Answer::Changed),
+                )
+            }
             Request::Names(after) => {
                 // V9.3: a comparison of all channels replaces the offers, but omits a channel without messages.
                 // That channel's later messages need a new offer.
@@ -82,6 +99,7 @@ impl Supplier {
                     messages: Vec::new(),
                     deleted: Vec::new(),
                     holes: inventory.holes,
+                    withheld: Vec::new(),
                 };
                 ready(channel, Reply::Supply(nothing))
             }
@@ -107,7 +125,9 @@ impl Supplier {
     pub(super) fn handle_fetched(&mut self, fetched: Fetched) -> Option<Fetched> {
         let channel = match &self.state {
             State::Reading(id, channel) if *id == fetched.id => channel.clone(),
-            State::Reading(..) | State::Idle | State::Ready { .. } => return Some(fetched),
+            State::Reading(..) | State::Idle | State::Listed(_) | State::Ready { .. } => {
+                return Some(fetched);
+            }
         };
         let (reply, is_partial) = (
             fetched.repair.map(|reply| *reply),
@@ -134,15 +154,46 @@ impl Supplier {
         }
     }
 
-    pub(super) fn write_answer(&mut self, cx: &Context, batch: &mut Batch) {
+    /// The channel of the answer that is ready. For a list, the name is empty.
+    pub(super) fn answered_channel(&self) -> Option<Name> {
+        match &self.state {
+            State::Ready { channel, .. } => Some(channel.clone()),
+            State::Listed(_) => Some(Name::default()),
+            State::Idle | State::Reading(..) => None,
+        }
+    }
+
+    /// The messages of the answer that is ready.
+    pub(super) fn copies(&self) -> &[Archived] {
         let State::Ready {
-            channel,
-            reply,
-            is_partial,
-        } = core::mem::take(&mut self.state)
+            reply: Some(Reply::Supply(supply)),
+            ..
+        } = &self.state
         else {
-            unreachable!("the caller has checked the state");
+            return &[];
         };
+        &supply.messages
+    }
+
+    pub(super) fn write_answer(&mut self, cx: &Context, batch: &mut Batch) {
+        let (channel, reply, is_partial) = match core::mem::take(&mut self.state) {
+            State::Ready {
+                channel,
+                reply,
+                is_partial,
+            } => (channel, reply, is_partial),
+            State::Listed(answer) => {
+                let frame = RepairFrame::Answer {
+                    answer,
+                    is_partial: false,
+                    keep: None,
+                };
+                return batch.put(frame.compose(cx.node_id));
+            }
+            State::Idle | State::Reading(..) => unreachable!("the caller has checked the state"),
+        };
+        let protects = self.changes.is_some();
+        let keep = kept(cx, &channel).filter(|_| protects && !channel.is_empty()); // V10.5
         let mut messages = Vec::new();
         let answer = match reply {
             Some(Reply::Names(names)) => Answer::Channels(names),
@@ -162,11 +213,23 @@ impl Supplier {
                     stubs,
                     deleted: supply.deleted,
                     holes: supply.holes,
+                    withheld: if protects {
+                        supply.withheld
+                    } else {
+                        Vec::new()
+                    },
                 })
             }
             Some(Reply::Inventory { .. }) | None => Answer::Failed,
         };
-        batch.put(RepairFrame::Answer { answer, is_partial }.compose(cx.node_id));
+        batch.put(
+            RepairFrame::Answer {
+                answer,
+                is_partial,
+                keep,
+            }
+            .compose(cx.node_id),
+        );
         for message in messages {
             batch.put_message(channel.clone(), message.record);
         }

@@ -92,7 +92,7 @@ impl Links {
             .flat_map(|turn| &turn.answer)
             .flat_map(|answer| &answer.messages);
         if messages.any(|message| link.outgoing_parts.delays(&message.record)) {
-            link.outgoing_parts.wait(group);
+            link.await_transfer(cx, conn, group);
             return None;
         }
         let is_answered = |turn: &mut Turn| turn.group == group && turn.answer.is_some();
@@ -149,6 +149,26 @@ impl Links {
 }
 
 impl Link {
+    /// A channel has to wait for the parts of a large payload (V10.6). It gives up its turn, and asks again later.
+    pub(super) fn await_transfer(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        group: GroupId,
+    ) -> Option<()> {
+        self.outgoing_parts.wait(group);
+        let sync = self.channels.get_mut(&group)?;
+        let turn = self
+            .catch_ups
+            .turn
+            .take_if(|turn| turn.group == group && turn.answer.is_some())?;
+        for (mark, is_guess) in turn.losses {
+            sync.add_loss(mark, is_guess);
+        }
+        self.catch_ups.waiting.push_back((group, turn.progress_at));
+        self.start_turn(cx, conn)
+    }
+
     /// Sends the request of the next channel, unless another channel has its turn.
     fn start_turn(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
         let catch_ups = &mut self.catch_ups;
@@ -157,7 +177,11 @@ impl Link {
         if catch_ups.turn.is_some() {
             return None;
         }
-        let (group, progress_at) = catch_ups.waiting.pop_front()?;
+        let next = catch_ups
+            .waiting
+            .iter()
+            .position(|(group, _)| !self.outgoing_parts.waiting.contains(group))?;
+        let (group, progress_at) = catch_ups.waiting.remove(next)?;
         let (sync, channel) = (self.channels.get_mut(&group)?, cx.channels.get(group)?);
         catch_ups.requests += 1;
         let purpose = Purpose::Link(conn, catch_ups.requests);

@@ -101,10 +101,9 @@ impl Links {
         batch: &mut Batch,
     ) -> Option<()> {
         let name = cx.channels.get(group)?.name.clone();
-        let parts = &mut self.by_conn.get_mut(&conn)?.outgoing_parts;
-        if parts.holds(cx, &name) {
-            parts.wait(group);
-            return None;
+        let link = self.by_conn.get_mut(&conn)?;
+        if link.outgoing_parts.holds(cx, &name) {
+            return link.await_transfer(cx, conn, group);
         }
         let start = batch.frames.len();
         self.write_channel(cx, conn, group, batch);

@@ -19,7 +19,7 @@ pub(crate) struct OutgoingParts {
     size: Option<usize>,
     transfer: Option<Transfer>,
     /// The channels that continue after the transfer.
-    waiting: Vec<GroupId>,
+    pub(super) waiting: Vec<GroupId>,
 }
 
 #[derive(Clone, Debug, Hash)]

@@ -126,7 +126,7 @@ impl Links {
             // A peer has probably restarted, and its former id will never return.
             self.former_peers
                 .changes()
-                .for_each(|changes| changes.forget(cx.now.mono));
+                .for_each(|changes| changes.forget(cx.now));
         }
         let FormerPeer {
             mut rounds,
@@ -350,7 +350,7 @@ impl Links {
                     supplier.offer(name, cx.config.peering.channels); // V9.3
                 }
                 if is_partial {
-                    asker.rounds.note_incomplete();
+                    asker.note_partial();
                 }
                 asker.note_retention(cx, keep);
                 asker.handle_answer(answer, cx.now.mono)?;

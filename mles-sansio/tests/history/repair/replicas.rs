@@ -177,8 +177,13 @@ fn another_channel_overtakes_a_large_payload_and_its_own_channel_does_not() {
     });
     server.stalled.clear();
     server.step(replayed(peer.conn));
+    let frames = server.take_frames(peer.conn);
+    let payloads = frames
+        .iter()
+        .map(text_of)
+        .filter(|text| !text.starts_with('{'));
     assert_eq!(
-        server.take(peer.conn).replace(&part, "part"),
+        Vec::from_iter(payloads).join(" ").replace(&part, "part"),
         "part fire part end  caption"
     );
 }
@@ -208,4 +213,32 @@ fn parts_must_add_up_to_a_valid_payload() {
         assert_eq!(server.window(), window);
         assert_eq!(server.closed.get(&peer.conn).copied(), code);
     }
+}
+
+/// V10.4
+#[test]
+fn changes_are_confirmed_during_the_daily_comparison() {
+    let (mut server, peer) = with_replica(Retention::Forever);
+    first_round(&mut server, peer, copies(0, "", ""));
+    let mut idle = report(0.into());
+    idle["backlog"] = 0.into();
+    server.tell(peer, idle);
+    server.wait(24 * HOUR);
+    server.tell(peer, no_changes(2, 1));
+    assert_eq!(
+        server
+            .envelopes_with(peer.conn, "confirmed")
+            .last()
+            .unwrap()["confirmed"],
+        2
+    );
+    assert_eq!(sent(&mut server, peer)["repair"], "names");
+    server.tell(peer, report(0.into()));
+    server.wait(60 * SECOND);
+    server.tell(peer, json!({"repair": "channels", "channels": [ROOM]}));
+    assert_eq!(
+        exchange(&mut server, peer, copies(0, "", ""))["repair"],
+        "changes"
+    );
+    assert_eq!(exchange(&mut server, peer, no_changes(3, 1))["after"], ROOM);
 }

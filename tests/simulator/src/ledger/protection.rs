@@ -2,6 +2,7 @@
 
 use super::archives::{Archive, Row};
 use super::{Id, Ledger, Violation};
+use crate::plan::small_replica::has_small_replica;
 use crate::plan::{Action, CHANNELS, EPOCH, Time};
 
 const PROPERTY: &str = "what is reported as protected survives a dead disk";
@@ -34,15 +35,23 @@ impl Ledger<'_> {
         for (channel, (original, copy)) in originals.iter().zip(copies).enumerate() {
             let name = CHANNELS[channel];
             let claimed = self.claimed_rows(claim, channel, original);
-            if is_damaged
-                || claimed.rows.is_empty()
-                || claim.lacking.iter().any(|lacking| lacking == name)
-            {
-                continue;
-            }
             let keeps =
                 [claim.original, claim.copy].map(|server| self.setup.servers[server].keep[channel]);
-            if keeps[0] != keeps[1] && !matches!(keeps, [_, "forever"] | ["1h", "1y"]) {
+            let keeps_less =
+                keeps[0] != keeps[1] && !matches!(keeps, [_, "forever"] | ["1h", "1y"]);
+            let is_excluded = claim.lacking.iter().any(|lacking| lacking == name);
+            let is_full_replica =
+                self.setup.servers[claim.copy].is_replica && !has_small_replica(self.setup.seed);
+            if is_excluded && is_full_replica && !keeps_less {
+                return Err(Violation::new(
+                    "a replica reports no lack without a cause",
+                    format!("Server {} is said to lack {name}.", claim.copy),
+                ));
+            }
+            if is_damaged || is_excluded || claimed.rows.is_empty() {
+                continue;
+            }
+            if keeps_less {
                 let evidence = format!(
                     "Server {} keeps less of {name} than server {}, and does not say so.",
                     claim.copy, claim.original

@@ -94,6 +94,19 @@ impl World<'_> {
             }
             self.run_for(5 * SECOND);
         }
+        if self.has_small_replica()
+            && self.protections().len()
+                < self
+                    .processes
+                    .iter()
+                    .filter_map(|process| process.inspect(|node| node.repairs().count()))
+                    .sum()
+        {
+            return Err(Violation::new(
+                "a replica catches up",
+                "A server has no report from its peer.",
+            ));
+        }
         self.check_protection();
         Ok(())
     }

@@ -110,6 +110,15 @@ impl Asker {
         self.advance(Span::ALL.last);
     }
 
+    /// The peer has messages that it could not archive yet.
+    pub(super) fn note_partial(&mut self) {
+        // A channel that begins after the first answer to `names` is in the next list of changes (V10.3).
+        let is_later_page = matches!(&self.state, State::Listing(after) if !after.is_empty());
+        if !is_later_page || self.rounds.findings.is_none() {
+            self.rounds.note_incomplete();
+        }
+    }
+
     /// The peer has said how long it keeps the current channel.
     pub(super) fn note_retention(&mut self, cx: &Context, peers: Option<Retention>) {
         if let Some(peers) = peers

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::ops::Bound;
 
-use crate::api::{Instant, Name, Now};
+use crate::api::{Name, Now};
 use crate::history::IdRange;
 use crate::history::repair::NAMES_BYTES;
 use crate::wire::repair_frame::replica::{Changed, ListId, SupplierReport};
@@ -28,7 +28,7 @@ pub(super) struct Changes {
     /// The changes after that list.
     recent: ChangeSet,
     /// When the first of them occurred.
-    recent_since: Option<Instant>,
+    recent_since: Option<Now>,
     confirmed: Confirmed,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Changes {
 enum Confirmed {
     #[default]
     Nothing,
-    Before(Instant),
+    Before(Now),
     Everything,
 }
 
@@ -49,7 +49,7 @@ struct ChangeSet {
 
 impl Changes {
     /// Records a change of these ids, or of the whole channel. Returns whether everything was confirmed before.
-    pub(super) fn add(&mut self, channel: &Name, ids: Option<IdRange>, now: Instant) -> bool {
+    pub(super) fn add(&mut self, channel: &Name, ids: Option<IdRange>, now: Now) -> bool {
         if self.list.is_some() {
             self.recent.add(channel, ids.as_slice());
             self.recent_since.get_or_insert(now);
@@ -60,7 +60,7 @@ impl Changes {
         self.begin_backlog(now)
     }
 
-    fn begin_backlog(&mut self, now: Instant) -> bool {
+    fn begin_backlog(&mut self, now: Now) -> bool {
         let is_first = self.confirmed == Confirmed::Everything;
         if is_first {
             self.confirmed = Confirmed::Before(now);
@@ -69,7 +69,7 @@ impl Changes {
     }
 
     /// Stops recording, so that the peer has to compare all channels.
-    pub(super) fn forget(&mut self, now: Instant) {
+    pub(super) fn forget(&mut self, now: Now) {
         self.begin_backlog(now);
         *self = Self {
             confirmed: self.confirmed,
@@ -78,7 +78,7 @@ impl Changes {
     }
 
     /// Begins a list of all unconfirmed changes. No earlier list may have had this number.
-    pub(super) fn begin_list(&mut self, number: u64, now: Instant) {
+    pub(super) fn begin_list(&mut self, number: u64, now: Now) {
         if self
             .listed
             .as_ref()
@@ -136,9 +136,12 @@ impl Changes {
                 until: None,
                 backlog,
             },
-            // The wall clock may have been set since the change.
+            // The wall clock may have been set in either direction since the change.
             Confirmed::Before(change) => SupplierReport {
-                until: now.unix.checked_sub(now.mono.micros_since(change)),
+                until: now
+                    .unix
+                    .checked_sub(now.mono.micros_since(change.mono))
+                    .min(Some(change.unix)),
                 backlog,
             },
             Confirmed::Everything => SupplierReport {

@@ -26,6 +26,10 @@ pub(super) struct Findings {
     list: Option<ListId>,
     /// All channels have been compared since the list with this number, or the running round does that.
     base: Option<u64>,
+    /// Whether that comparison has ended.
+    is_base_complete: bool,
+    /// Whether the round is comparing the changes of its list.
+    is_listing: bool,
     /// The channels that have to be compared again before any list is confirmed.
     failed: BTreeSet<Name>,
     confirmed: Option<u64>,
@@ -70,14 +74,35 @@ impl Findings {
     /// Returns whether the round has to compare all channels, because the lists may have left out changes.
     pub(super) fn begin_list(&mut self, list: ListId) -> bool {
         self.list = Some(list);
-        self.base.replace(list.since) != Some(list.since) // V10.3
+        self.is_listing = true;
+        let is_new = self.base.replace(list.since) != Some(list.since); // V10.3
+        self.is_base_complete &= !is_new;
+        is_new
+    }
+
+    /// The round has compared the listed changes, and continues with other channels. Returns whether a new list is due first.
+    pub(super) fn finish_changes(&mut self, now: Instant) -> bool {
+        if core::mem::take(&mut self.is_listing) {
+            self.confirm();
+            self.pause_ends = now + PAUSE_MAX;
+        }
+        self.list.is_some() && self.peer_has_backlog && self.pause_ends <= now
+    }
+
+    fn confirm(&mut self) -> bool {
+        let proved = self
+            .list
+            .filter(|_| self.is_base_complete && self.failed.is_empty()); // V10.3
+        self.confirmed = proved.map(|list| list.number).or(self.confirmed);
+        self.has_news |= proved.is_some();
+        proved.is_some()
     }
 
     /// Returns whether the round has confirmed its list. `effort` grows with the size of the round.
     pub(super) fn finish_round(&mut self, now: Instant, effort: Duration) -> bool {
-        let proved = self.list.take().filter(|_| self.failed.is_empty()); // V10.3
-        self.confirmed = proved.map(|list| list.number).or(self.confirmed);
-        self.is_failing = proved.is_none();
+        self.is_base_complete = true;
+        self.is_failing = !self.confirm();
+        self.list = None;
         self.pause = (2 * self.pause).clamp(PAUSE_MIN, PAUSE_MAX);
         self.pause_ends = now
             + match self.base {
@@ -85,7 +110,7 @@ impl Findings {
                 None => effort.clamp(self.pause, RETRY_MAX),
             };
         self.has_news = true;
-        proved.is_some()
+        !self.is_failing
     }
 
     /// The round has failed for a channel, or for the list of channels.
@@ -193,6 +218,7 @@ impl Findings {
             self.has_news,
         )
             .hash(state);
+        (self.is_base_complete, self.is_listing).hash(state);
         (self.pause, self.pause_ends.micros_since(now)).hash(state);
     }
 }

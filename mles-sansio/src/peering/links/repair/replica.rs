@@ -52,7 +52,7 @@ impl Links {
     /// Records a change of these ids, or of the whole channel (V10.2).
     pub(crate) fn record_change(&mut self, cx: &Context, channel: &Name, ids: Option<IdRange>) {
         let record = |changes: &mut Changes| {
-            kept(cx, channel).is_some() && changes.add(channel, ids, cx.now.mono)
+            kept(cx, channel).is_some() && changes.add(channel, ids, cx.now)
         };
         for changes in self.former_peers.changes() {
             record(changes);

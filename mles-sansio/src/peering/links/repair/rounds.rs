@@ -143,17 +143,18 @@ impl Rounds {
 
     /// A new link to the peer has opened.
     pub(super) fn resume(&mut self, now: Instant) {
-        self.repeat(now);
-        if let Some(findings) = &mut self.findings {
-            findings.hurry(now);
+        match &mut self.findings {
+            Some(findings) => findings.hurry(now),
+            None => self.repeat(now),
         }
     }
 
     pub(super) fn next(&mut self, now: Now) -> Task {
         loop {
-            match &self.running {
+            match self.running.as_ref().map(Round::task) {
                 _ if now.mono < self.rest_until => return Task::Wait(self.rest_until),
-                Some(round) => match round.task() {
+                Some(task) => match task {
+                    Some(Task::ListAfter(_)) if self.interrupt_names(now.mono) => {}
                     Some(task) => return task,
                     None => self.finish(now),
                 },
@@ -161,6 +162,18 @@ impl Rounds {
                 None => return Task::Wait(self.next_round_at()),
             }
         }
+    }
+
+    /// A comparison of all channels can take long, so new changes are listed between its parts. Returns whether that is due.
+    fn interrupt_names(&mut self, now: Instant) -> bool {
+        let is_due = self
+            .findings
+            .as_mut()
+            .is_some_and(|findings| findings.finish_changes(now));
+        if let Some(round) = self.running.as_mut().filter(|_| is_due) {
+            round.changes_listed = Some(Name::default());
+        }
+        is_due
     }
 
     fn next_round_at(&self) -> Instant {
@@ -174,12 +187,12 @@ impl Rounds {
 
     fn begin(&mut self, now: Instant) {
         let mut channels = core::mem::take(&mut self.due);
-        channels.extend(self.findings.iter_mut().flat_map(Findings::begin_round));
         let is_of_all = self.all_at <= now;
         if is_of_all {
             channels.clear();
             self.all_at = now + DAY;
         }
+        channels.extend(self.findings.iter_mut().flat_map(Findings::begin_round));
         let listed = is_of_all.then(Name::default);
         self.running = Some(Round {
             channels,
@@ -237,7 +250,7 @@ impl Rounds {
         let Some((round, findings)) = self.running.as_mut().zip(self.findings.as_mut()) else {
             return;
         };
-        if findings.begin_list(changed.list) && !round.is_of_all {
+        if findings.begin_list(changed.list) {
             round.is_of_all = true;
             round.listed = Some(Name::default());
             self.all_at = now + DAY;

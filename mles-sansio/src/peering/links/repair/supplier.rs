@@ -72,7 +72,7 @@ impl Supplier {
                 let changes = self.changes.as_mut().ok_or(Violation::LinkFrame)?; // V10.1
                 if after.is_empty() {
                     cx.repair_requests += 1;
-                    changes.begin_list(cx.repair_requests, cx.now.mono); // V10.2
+                    changes.begin_list(cx.repair_requests, cx.now); // V10.2
                 }
                 State::Listed(
                     changes

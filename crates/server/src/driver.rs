@@ -96,6 +96,10 @@ impl<'a> Driver<'a> {
         execute: &mut impl FnMut(Instruction),
     ) -> Option<Output> {
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
+        let is_local_deletion = matches!(
+            input,
+            Input::History(history::Input::Delete { .. } | history::Input::Erase(_))
+        );
         let (mut answer, mut for_push) = (None, Vec::new());
         let (meter, run_side_effect) = (self.meter, self.run_side_effect);
         let mut decided = None;
@@ -107,12 +111,13 @@ impl<'a> Driver<'a> {
                     who,
                 } => self.history.store(channel, record, who),
                 Output::History(history::Output::Answer(_)) => answer = Some(output),
-                Output::History(output) => {
-                    if let (history::Output::Deleted(deletion), Some(push)) = (&output, self.push) {
-                        push.delete(deletion);
+                Output::History(history::Output::Deleted(deletion)) => {
+                    if let Some(push) = self.push {
+                        push.delete(&deletion);
                     }
-                    execute_history(self.history, output, execute);
+                    self.history.delete(*deletion, is_local_deletion);
                 }
+                Output::History(output) => execute_history(self.history, output, execute),
                 Output::Control(control::Output::Pace(conn, pace)) => {
                     execute(Instruction::Pace(conn, pace));
                 }
@@ -214,7 +219,6 @@ fn execute_history(
     execute: &mut impl FnMut(Instruction),
 ) {
     match output {
-        history::Output::Deleted(deletion) => recorder.delete(*deletion),
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
         history::Output::Commit(commit) => recorder.report(*commit),
@@ -230,7 +234,9 @@ fn execute_history(
             );
             tracing::debug!("evicted a message of {channel:?}");
         }
-        history::Output::Answer(_) | _ => debug_assert!(false, "nothing executes this output"),
+        history::Output::Answer(_) | history::Output::Deleted(_) | _ => {
+            debug_assert!(false, "nothing executes this output")
+        }
     }
 }
 

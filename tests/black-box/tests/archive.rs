@@ -20,6 +20,7 @@ mod positions;
 mod recovery;
 mod replicas;
 mod restores;
+mod revivals;
 mod routes;
 mod servers;
 mod status;

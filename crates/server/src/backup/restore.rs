@@ -15,8 +15,8 @@ use crate::config::Settings;
 use crate::config::inventory::{Inventory, arguments};
 use crate::config::layer::Env;
 use crate::history::contents::check::Checked;
-use crate::history::contents::redelete;
 use crate::history::contents::snapshot::{Snapshot, create_private_folder};
+use crate::history::contents::{redelete, revive};
 use crate::history::location::{self, folder_of};
 use crate::history::progress::{OnProgress, Progress};
 use settings::Plan;
@@ -91,9 +91,7 @@ impl Restore<'_> {
 
         stop_server()?;
         if let Some(history) = history {
-            if !self.revives_messages {
-                self.repeat_deletions(&source, &history, &retentions, &mut report)?;
-            }
+            self.repeat_deletions(&source, &history, &retentions, &mut report)?;
             self.hand_over(&history)?;
             self.hand_over(&folder_of(&history))?;
         }
@@ -296,10 +294,17 @@ impl Restore<'_> {
                 ));
             }
         }
-        report.notes.push(match redelete::apply(history, &deletions, retentions).map_err(at(history))? {
-            0 => "No later deletion is known here. If you have deleted messages since the backup, delete them again.",
-            _ => "The messages that were deleted after the backup stay deleted, unless you add --revive-messages.",
-        }.to_owned());
+        let revived = self
+            .revives_messages
+            .then(|| revive::apply(history, &deletions));
+        let revived = revived.transpose().map_err(at(history))?;
+        let repeated = redelete::apply(history, &deletions, retentions).map_err(at(history))?;
+        report.notes.push(match (revived, repeated) {
+            (Some(0), _) => "No message of the backup is known here as deleted. If a peer deletes messages after the start, repeat this restore.".to_owned(),
+            (Some(count), _) => format!("Revived {count} of the backup's messages under new IDs, so that no peer deletes them again."),
+            (None, 0) => "No later deletion is known here. If you have deleted messages since the backup, delete them again.".to_owned(),
+            (None, _) => "The messages that were deleted after the backup stay deleted, unless you add --revive-messages.".to_owned(),
+        });
         Ok(())
     }
 

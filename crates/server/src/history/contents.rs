@@ -14,6 +14,7 @@ pub(crate) mod backup;
 pub(crate) mod check;
 pub(crate) mod forget;
 pub(crate) mod redelete;
+pub(crate) mod revive;
 pub(crate) mod snapshot;
 
 /// A channel in the file.

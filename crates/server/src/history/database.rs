@@ -30,6 +30,7 @@ mod changes;
 mod copies;
 pub(crate) mod dates;
 pub(crate) mod deletions;
+mod peer_deletions;
 pub(crate) mod purge;
 pub(crate) mod stamps;
 mod trim;

@@ -212,9 +212,15 @@ impl Recorder {
         }
     }
 
-    pub(crate) fn delete(&mut self, deletion: Deletion) {
+    pub(crate) fn delete(&mut self, deletion: Deletion, is_local: bool) {
         if let Some(writer) = &mut self.writer {
-            writer.batch.changes.deletions.push(deletion);
+            let changes = &mut writer.batch.changes;
+            if !is_local {
+                changes
+                    .deleted_by_peers
+                    .push((deletion.channel.clone(), deletion.range));
+            }
+            changes.deletions.push(deletion);
         }
     }
 

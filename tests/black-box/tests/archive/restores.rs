@@ -68,7 +68,7 @@ impl Machine {
         self.home.path().join("mles").join(name)
     }
 
-    fn launch(&self, launch: Launch) -> Launch {
+    pub(super) fn launch(&self, launch: Launch) -> Launch {
         launch
             .home(&self.home)
             .args(&["--config", self.path("mles.toml").to_str().unwrap()])
@@ -316,7 +316,8 @@ fn a_restore_revives_keys_and_messages_only_on_request(binary: &Binary) {
         .restore(&backup, "--revive-keys --revive-messages")
         .assert_code(0);
     let server = machine.start("");
-    assert!(has_photo(&server, &id));
+    let ids = column(&pages(&server, ADMIN, "family", ""), "id");
+    assert!(has_photo(&server, &ids[0]) && !has_photo(&server, &id));
     assert_eq!(texts(&server, BOB), ["one", "two"]);
 }
 

@@ -50,6 +50,7 @@ pub(crate) fn remove_some(
             }
             delete.execute([row.rowid])?;
             step.spend(row.bytes as u64);
+            step.archive_rows += 1;
             freed += row.bytes + row.file_bytes;
         }
     };

@@ -75,6 +75,9 @@ impl Database {
         if !expired.is_empty() {
             self.measure_window()?;
         }
+        for (channel, range) in &changes.deleted_by_peers {
+            self.purge.of_peers.add(channel, *range);
+        }
         self.delete(&changes.deletions)
     }
 
@@ -143,7 +146,7 @@ impl Database {
 
     /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
     pub(crate) fn tidy(&mut self) -> Result<(), Trouble> {
-        self.purge.release_memory();
+        self.purge.finish_transaction();
         if let Some(archive) = &mut self.archive {
             archive.files.settle(&self.connection)?;
         }

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use mles_sansio::history::{Deletion, IdRange, Retentions};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
+use super::peer_deletions::PeerDeletions;
 use super::window_index::WindowIndex;
 use super::{PAGE_SIZE, Trouble, deletions};
 use crate::history::archive;
@@ -33,6 +34,7 @@ pub(crate) struct Purge {
     machine: Machine,
     window: Option<WindowIndex>,
     has_work: bool,
+    pub(super) of_peers: PeerDeletions,
 }
 
 /// What a step may still write, and what it has removed. In bytes.
@@ -41,6 +43,8 @@ pub(crate) struct Step {
     budget: u64,
     pub(crate) window_bytes: u64,
     pub(crate) archive_bytes: i64,
+    /// The number of rows that have left the archive.
+    pub(crate) archive_rows: u64,
 }
 
 impl Step {
@@ -64,6 +68,7 @@ impl Purge {
             path: path.to_owned(),
             machine: machine.clone(),
             window: None,
+            of_peers: PeerDeletions::default(),
             has_work: newest(connection)?.is_some(),
         })
     }
@@ -136,12 +141,15 @@ impl Purge {
             && let Some(Task { id, channel, range }) = newest(connection)?
         {
             let in_window = window.remove_some(connection, &channel, range, &mut step)?;
+            let rows_before = step.archive_rows;
             let in_archive = match has_archive {
                 true => {
                     archive::delete::remove_some(connection, &channel, range, &mut step, discard)?
                 }
                 false => None,
             };
+            self.of_peers
+                .count(&channel, range, step.archive_rows - rows_before);
             match in_window.into_iter().chain(in_archive).min() {
                 Some(low) => connection
                     .prepare_cached("UPDATE deleting SET low = ? WHERE id = ?")?
@@ -158,11 +166,16 @@ impl Purge {
 
     /// Call it after a rollback, which may have undone a step.
     pub(super) fn forget_transaction(&mut self) {
+        self.of_peers.roll_back();
         self.has_work |= self.window.take().is_some();
     }
 
     /// Call it after a commit.
-    pub(super) fn release_memory(&mut self) {
+    pub(super) fn finish_transaction(&mut self) {
+        self.of_peers.commit();
+        if !self.has_work {
+            self.of_peers.finish();
+        }
         self.window
             .take_if(|window| window.is_old(self.machine.now()));
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
-use mles_sansio::history::{Deletion, Loss, TrustedTime};
+use mles_sansio::history::{Deletion, IdRange, Loss, TrustedTime};
 use mles_sansio::silence::Watch;
 use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
 
@@ -66,6 +66,8 @@ pub(crate) struct Changes {
     /// New dates for entries that the writer has taken before.
     pub(crate) corrections: Vec<DateCorrection>,
     pub(crate) deletions: Vec<Deletion>,
+    /// Those of the deletions that have come from other servers.
+    pub(crate) deleted_by_peers: Vec<(Name, IdRange)>,
     /// The number and time of the newest message of each channel and origin that the copy of the window lacks.
     pub(crate) losses: BTreeMap<(Name, NodeId), (u64, u64)>,
     /// Messages of other servers that will never reach the archive.
@@ -107,6 +109,7 @@ impl Changes {
         self.add_corrections(&later.corrections);
         self.time = later.time.or(self.time);
         self.deletions.extend(later.deletions);
+        self.deleted_by_peers.extend(later.deleted_by_peers);
         self.holes.extend(later.holes);
         self.watches.extend(later.watches);
         for ((channel, origin), newest) in later.losses {

@@ -1,5 +1,5 @@
 //! Bridges: a server without peering sees this node as one more client on each channel
-//! (spec/peering.md, section "Bridges").
+//! (spec/bridges.md).
 //!
 //! | module | topic |
 //! |---|---|

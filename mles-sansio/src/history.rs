@@ -134,7 +134,7 @@ pub enum Input {
     Repair,
     /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
     RepairLater,
-    /// The archive has gained something of this channel that peers may lack (V9.3).
+    /// The archive has gained something of this channel that peers may lack (V9.12).
     Offer(Name),
     /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
     Copied(FetchId, Option<Box<Merge>>),

@@ -1,4 +1,4 @@
-//! An adapter that also carries deletions and losses (`spec/peering.md`, G2.5 to G2.9).
+//! An adapter that also carries deletions and losses (`spec/backbones.md`, G2.5 to G2.9).
 //!
 //! This module's [`Adapter`] wraps [the basic adapter](crate::Adapter), and announces
 //! `"history":1` to the node. It needs an engine that also does the following, in one atomic step

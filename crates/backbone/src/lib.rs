@@ -1,6 +1,6 @@
 //! Shares the channels of many Mles servers through one database, the *engine*.
 //!
-//! To a server the engine appears as its upstream peer, a *backbone* (`spec/peering.md`, G2). An
+//! To a server the engine appears as its upstream peer, a *backbone* (`spec/backbones.md`, G2). An
 //! [`Adapter`] plays the upper end of that link. On its other side it sends requests to the engine
 //! and gets answers. It performs no I/O and has no clock: the runtime passes it [`Event`]s and
 //! executes the returned [`Action`]s in order.

@@ -55,7 +55,7 @@ impl fmt::Debug for Seed {
 pub struct NodeId(pub u128);
 
 impl NodeId {
-    /// The id by which a damaged archive knows this node: the part that entry ids contain, and zeros (spec: V9.7).
+    /// The id by which a damaged archive knows this node: the part that entry ids contain, and zeros (spec: V9.20).
     pub(crate) fn padded(self) -> Option<Self> {
         let server = self.0 >> 80;
         (server != 0).then_some(Self(server << 80))

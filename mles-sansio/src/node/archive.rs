@@ -143,7 +143,7 @@ impl Node {
             cx.stamps.doubt(&loss.channel, loss.ts); // Z3.6
             self.sessions.report_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
-            self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.3
+            self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.11
             let loss = Box::new(loss);
             cx.emit_history(history::Output::Hole { loss, was_followed }); // V4.6
         }

@@ -1,4 +1,4 @@
-//! Hosts that share their channels through an engine (spec/peering.md, G2).
+//! Hosts that share their channels through an engine (spec/backbones.md, G2).
 
 use mles_sansio::Config;
 

@@ -1,4 +1,4 @@
-//! Bridges to a server without peering, as scenarios (spec/peering.md, section "Bridges").
+//! Bridges to a server without peering, as scenarios (spec/bridges.md).
 
 mod catch_up;
 pub(crate) mod harness;

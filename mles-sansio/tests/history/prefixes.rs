@@ -95,7 +95,7 @@ fn a_turn_discards_the_names_that_are_on_their_way() {
 
 #[test]
 fn a_private_channel_is_named_only_if_it_is_kept_and_the_link_repairs() {
-    // V9.9
+    // V9.21
     for (kept, repairs, is_named) in [
         (PRIVATE, true, true),
         (PRIVATE, false, false),

@@ -154,7 +154,7 @@ fn a_supplier_repeats_only_the_holes_that_it_doubts() {
     assert_eq!(server.take(peer.conn), "a3 a7");
 }
 
-/// V9.6
+/// V9.15
 #[test]
 fn a_vague_hole_gives_way_to_its_places_within_the_suppliers_holes() {
     let rows = "00000000000a.1.2 00000000000a.5.6";
@@ -175,7 +175,7 @@ fn a_vague_hole_gives_way_to_its_places_within_the_suppliers_holes() {
     }
 }
 
-/// V9.6
+/// V9.16
 #[test]
 fn an_asker_takes_only_the_holes_that_it_doubts() {
     let mut server = archive(&[1, 3, 7], &[6]);
@@ -188,7 +188,7 @@ fn an_asker_takes_only_the_holes_that_it_doubts() {
     );
 }
 
-/// V9.7
+/// V9.7, V9.17
 #[test]
 fn a_copy_revives_neither_a_deleted_nor_an_expired_message() {
     let mut server = Server::with(config(9), Retention::For(HOUR));
@@ -205,7 +205,7 @@ fn a_copy_revives_neither_a_deleted_nor_an_expired_message() {
     assert_eq!(stored(&server), "a3 a4");
 }
 
-/// V9.7
+/// V9.18
 #[test]
 fn a_copy_with_another_time_stays_between_its_neighbours() {
     let mut server = archive(&[2, 5], &[4]);
@@ -247,7 +247,7 @@ fn frames_that_do_not_fit_the_request_end_the_link() {
     }
 }
 
-/// V9.6
+/// V9.15
 #[test]
 fn messages_that_have_expired_on_the_supplier_fill_no_hole() {
     let mut server = Server::with(config(9), Retention::For(HOUR));
@@ -265,7 +265,7 @@ fn messages_that_have_expired_on_the_supplier_fill_no_hole() {
     );
 }
 
-/// V9.7
+/// V9.19
 #[test]
 fn a_copy_from_the_future_holds_up_no_other_copy() {
     let mut server = archive(&[1], &[]);
@@ -277,7 +277,7 @@ fn a_copy_from_the_future_holds_up_no_other_copy() {
     assert_eq!(server.store.holes[0].seq, 2);
 }
 
-/// V8.2, V9.7
+/// V8.2, V9.19
 #[test]
 fn a_clock_that_is_behind_does_not_misdate_the_holes_of_a_supplier() {
     let mut server = archive(&[1], &[]);
@@ -293,7 +293,7 @@ fn a_clock_that_is_behind_does_not_misdate_the_holes_of_a_supplier() {
     assert_eq!(server.store.holes[0].ts, START + later);
 }
 
-/// V9.7
+/// V9.17
 #[test]
 fn only_an_archive_of_latest_messages_lists_what_it_has_replaced() {
     for (keep, rows) in [
@@ -348,7 +348,7 @@ fn the_next_join_brings_a_copy_into_the_window() {
     assert_eq!(server.replay(json!({"entries": null})), "a1 a2");
 }
 
-/// V9.5
+/// V9.13
 #[test]
 fn copies_wait_for_the_join_of_their_channel() {
     let mut server = archive(&[1], &[]);
@@ -359,7 +359,7 @@ fn copies_wait_for_the_join_of_their_channel() {
     assert_eq!(exchange(&mut server, peer, reply)["repair"], "copies");
 }
 
-/// V9.5
+/// V9.13
 #[test]
 fn copies_wait_for_messages_that_are_queued_on_the_link() {
     let mut server = Server::kept(4 * BATCH);
@@ -379,7 +379,7 @@ fn copies_wait_for_messages_that_are_queued_on_the_link() {
     assert_eq!(delivered.count(), 3 * BATCH);
 }
 
-/// V9.5
+/// V9.14
 #[test]
 fn a_channel_that_is_not_kept_compares_as_equal() {
     for (channel, answer) in [(ROOM, "differs"), ("other", "same")] {

@@ -248,7 +248,10 @@ impl Case {
     #[must_use]
     pub fn needs_peers(&self) -> bool {
         let clause = self.clause();
-        clause.document == "peering.md" && clause.id != "O1.5"
+        matches!(
+            clause.document,
+            "peering.md" | "bridges.md" | "backbones.md"
+        ) && clause.id != "O1.5"
     }
 
     pub(crate) fn procedure(&self) -> &Procedure {

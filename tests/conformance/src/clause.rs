@@ -80,9 +80,11 @@ impl Clause {
 }
 
 /// The files in `spec/` that contain clauses, and their texts.
-const DOCUMENTS: [(&str, &str); 13] = [
+const DOCUMENTS: [(&str, &str); 15] = [
     ("client.md", include_str!("../../../spec/client.md")),
     ("peering.md", include_str!("../../../spec/peering.md")),
+    ("bridges.md", include_str!("../../../spec/bridges.md")),
+    ("backbones.md", include_str!("../../../spec/backbones.md")),
     ("entries.md", include_str!("../../../spec/entries.md")),
     ("access.md", include_str!("../../../spec/access.md")),
     (

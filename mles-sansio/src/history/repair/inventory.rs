@@ -96,7 +96,7 @@ pub(super) struct Evictions {
 impl Evictions {
     pub(super) fn read<R: Rows>(rows: &R, wanted: &Wanted) -> Result<Self, R::Error> {
         let mut evictions = Self::default();
-        // V9.7
+        // V9.17
         if wanted.only_latest || rows.has_been_full()? {
             for hole in rows.holes()? {
                 match hole.kind {

@@ -1,4 +1,4 @@
-//! What a peer's answer changes in the own archive (spec: V9.6, V9.7).
+//! What a peer's answer changes in the own archive (spec: V9.7, V9.16 to V9.19).
 
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
@@ -61,7 +61,7 @@ impl Copies {
         let (evictions, mut neighbours) = (Evictions::read(rows, &wanted)?, None::<Neighbours>);
         for mut message in supply.messages {
             let id = message.record.id();
-            // V9.7
+            // V9.7, V9.17
             if covers(&deleted, id.into())
                 || evictions.contains(id)
                 || message.record.ts < wanted.start
@@ -82,7 +82,7 @@ impl Copies {
             }
         }
         let is_filled =
-            |id: &EntryId| span.contains(*id) && supply.holes.iter().all(|end| end.id != *id); // V9.6
+            |id: &EntryId| span.contains(*id) && supply.holes.iter().all(|end| end.id != *id); // V9.16
         merge.filled.extend(
             self.asked
                 .iter()
@@ -122,7 +122,7 @@ impl Copies {
             if (wanted.only_latest || end.ts < wanted.start) && merge.messages.iter().any(follows) {
                 merge.holes.push((HoleKind::Expired, end));
             } else if !wanted.only_latest {
-                merge.holes.push((HoleKind::Missed, end)); // V9.6
+                merge.holes.push((HoleKind::Missed, end)); // V9.16
             }
         }
         Ok(merge)

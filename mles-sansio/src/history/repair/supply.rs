@@ -111,7 +111,7 @@ pub(super) fn supply<R: Rows>(
 }
 
 /// A hole that ends at one of the peer's rows stands for every number that those rows skip before it. Those of the
-/// numbers that may be within a hole of this archive take its place (V9.6).
+/// numbers that may be within a hole of this archive take its place (V9.15).
 fn unsettled_holes<R: Rows>(
     rows: &R,
     doubts: &Doubts<'_, R>,

@@ -126,7 +126,7 @@ impl Links {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
-        // V9.3: the hole may be filled now, and the sender's own archive may lack the message.
+        // V9.11: the hole may be filled now, and the sender's own archive may lack the message.
         if was_lost {
             self.schedule_repair(cx, Some(&label.channel));
             self.offer_on(cx, conn, &label.channel);

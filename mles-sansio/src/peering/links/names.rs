@@ -348,6 +348,6 @@ impl Links {
 
 /// Whether a node below may learn of this channel.
 fn is_named(cx: &Context, repairs: bool, prefixes: &Prefixes, channel: &Channel) -> bool {
-    let is_offered = || repairs && super::repair::kept(cx, &channel.name).is_some(); // V9.9
+    let is_offered = || repairs && super::repair::kept(cx, &channel.name).is_some(); // V9.21
     prefixes.matches(&channel.name) && (ReservedName::of(&channel.name).is_none() || is_offered()) // Z5.3
 }

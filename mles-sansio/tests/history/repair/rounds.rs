@@ -17,7 +17,7 @@ fn only_a_replica_copies_an_unused_channel_from_above() {
     }
 }
 
-/// V9.3
+/// V9.10
 #[test]
 fn reconnects_share_one_comparison_and_a_day_brings_the_next() {
     let mut server = archive(&[1], &[]);
@@ -46,7 +46,7 @@ fn reconnects_share_one_comparison_and_a_day_brings_the_next() {
     }
 }
 
-/// V9.2, V9.3
+/// V9.2, V9.10
 #[test]
 fn a_failed_or_partial_answer_is_no_complete_comparison() {
     for (answer, is_complete) in [
@@ -73,7 +73,7 @@ fn a_failed_or_partial_answer_is_no_complete_comparison() {
     }
 }
 
-/// V9.3
+/// V9.11
 #[test]
 fn a_copy_from_one_peer_starts_a_comparison_with_another() {
     let mut server = archive(&[1], &[]);
@@ -87,7 +87,7 @@ fn a_copy_from_one_peer_starts_a_comparison_with_another() {
     assert_eq!(server.envelope_with(other.conn, "digest")["of"], ROOM);
 }
 
-/// V9.3
+/// V9.12
 #[test]
 fn a_message_that_was_reported_as_lost_is_offered_to_its_sender() {
     let mut server = archive(&[], &[]);
@@ -111,7 +111,7 @@ fn an_upper_end_copies_a_channel_that_it_has_never_used() {
     assert_eq!(list_room(&mut server, peer)["repair"], "get");
 }
 
-/// V9.3
+/// V9.10, V9.12
 #[test]
 fn an_archive_that_is_usable_again_offers_the_channels_that_differ() {
     let mut server = archive(&[1], &[]);

@@ -2,6 +2,9 @@
 
 const STAMPS: &str = "only a restart shows whether a server has stamps";
 const CLOCKS: &str = "the tester cannot set the server's clock";
+const REPAIR_TIMES: &str =
+    "a server chooses its own pauses between comparisons, which can last a day";
+const REPAIR_DETAILS: &str = "the tester checks only the basic exchange of repair, in V9.1 to V9.8";
 
 const PAIRING: &str = "a client for the tester joins one given channel: it creates no secrets, opens no further channels and does not pair";
 
@@ -139,6 +142,18 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("Z3.5", STAMPS),
     ("Z3.6", STAMPS),
     ("V9.9", "the tester cannot make a server a replica"),
+    ("V9.10", REPAIR_TIMES),
+    ("V9.11", REPAIR_TIMES),
+    ("V9.12", REPAIR_TIMES),
+    ("V9.13", REPAIR_DETAILS),
+    ("V9.14", REPAIR_DETAILS),
+    ("V9.15", REPAIR_DETAILS),
+    ("V9.16", REPAIR_DETAILS),
+    ("V9.17", REPAIR_DETAILS),
+    ("V9.18", REPAIR_DETAILS),
+    ("V9.19", REPAIR_DETAILS),
+    ("V9.20", REPAIR_DETAILS),
+    ("V9.21", REPAIR_DETAILS),
     ("V10.1", "the tester does not act as a replica"),
     ("V10.2", "the tester does not act as a replica"),
     ("V10.3", "the tester does not act as a replica"),

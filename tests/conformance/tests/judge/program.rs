@@ -217,7 +217,7 @@ impl Kind {
         }
         for case in slice(cases_that(self.is_about), |case| (case, lasts(case))) {
             // The silent dialers are right towards clients.
-            if case.is_about_clients() || case.clause().document == "peering.md" {
+            if case.is_about_clients() || case.needs_peers() {
                 trials.extend(self.silent.map(|it| (case.clone(), Whom::Silent(it))));
             }
         }

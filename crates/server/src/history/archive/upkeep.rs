@@ -148,7 +148,7 @@ impl Upkeep {
         }
         super::senders::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
-        // V9.7: with a higher limit, peers may supply what was removed.
+        // V9.17: with a higher limit, peers may supply what was removed.
         tables.execute(
             "DELETE FROM guard WHERE name = ? AND value < ?",
             (FULL_BYTES, self.limit),

@@ -1,4 +1,4 @@
-//! Which channel is compared with a peer next, and when (spec: V9.3). This outlives a link.
+//! Which channel is compared with a peer next, and when (spec: V9.10). This outlives a link.
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -138,7 +138,7 @@ impl Rounds {
 
     /// Something may have been overlooked, such as an offer on a link that has failed.
     pub(super) fn repeat(&mut self, now: Instant) {
-        self.all_at = self.all_at.min(self.no_repeat_before.max(now + REPEAT_MIN)); // V9.3
+        self.all_at = self.all_at.min(self.no_repeat_before.max(now + REPEAT_MIN)); // V9.10
     }
 
     /// A new link to the peer has opened.

@@ -1,4 +1,4 @@
-//! The end of a link that offers its channels, and answers from its archive (spec: V9.3, V9.5).
+//! The end of a link that offers its channels, and answers from its archive (spec: V9.12, V9.5).
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -81,7 +81,7 @@ impl Supplier {
                 )
             }
             Request::Names(after) => {
-                // V9.3: a comparison of all channels replaces the offers, but omits a channel without messages.
+                // V9.12: a comparison of all channels replaces the offers, but omits a channel without messages.
                 // That channel's later messages need a new offer.
                 if after.is_empty() {
                     self.offered.clear();
@@ -89,7 +89,7 @@ impl Supplier {
                 let query = Query::Names(cx.retentions.clone().unwrap_or_default());
                 State::Reading(request(cx, conn, &after, query), Name::default())
             }
-            // V9.5: the archive may still contain a channel that is no longer kept, but does not serve it.
+            // V9.14: the archive may still contain a channel that is no longer kept, but does not serve it.
             Request::Compare(channel, ..) if kept(cx, &channel).is_none() => {
                 ready(channel, Reply::IsSame(true))
             }

@@ -1,4 +1,4 @@
-//! Bridges (peering.md, section 10): the tester is a server without peering.
+//! Bridges (bridges.md): the tester is a server without peering.
 
 use std::time::{Duration, Instant};
 

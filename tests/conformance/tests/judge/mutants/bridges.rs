@@ -1,4 +1,4 @@
-//! Bridges (peering.md, section 10).
+//! Bridges (bridges.md).
 
 use super::*;
 

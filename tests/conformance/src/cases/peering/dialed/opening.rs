@@ -70,7 +70,11 @@ fn gets_no_nonce(dialer: &mut DialerTest) -> Judged {
 fn handshake(dialer: &mut DialerTest) -> Judged {
     let dial = first_dial(dialer)?;
     let heard = dialer.upgrade(dial)?.hear("a handshake")?;
-    holds(!is_probe(&heard), "a handshake to stay", heard.to_string())?;
+    holds(
+        !is_probe(&heard),
+        "a handshake for a link",
+        heard.to_string(),
+    )?;
     is_handshake(&heard)?;
     let expected = "the empty path, as it has no upstream";
     holds(heard.head["path"] == json!([]), expected, heard.to_string())

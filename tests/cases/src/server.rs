@@ -126,11 +126,16 @@ impl Server {
             _ => {
                 let least = needs[name][0].as_u64().unwrap_or(number(name));
                 let (value, most) = (*self.limits.get(name)?, needs[name][1].as_u64());
-                let range = most.map_or("or more".into(), |most| format!("to {most}"));
+                let range = match most {
+                    Some(most) if most == least => format!("exactly {most}"),
+                    Some(most) if least == 0 => format!("at most {most}"),
+                    Some(most) => format!("a value from {least} to {most}"),
+                    None => format!("at least {least}"),
+                };
                 let is_met = value >= least && most.is_none_or(|most| value <= most);
                 (
                     is_met,
-                    format!("has {name} {value}; the case needs {least} {range}"),
+                    format!("has the setting {name}={value}, but the case needs {range}"),
                 )
             }
         };

@@ -1,6 +1,7 @@
 //! The cases. Most are data ([`files`]); those that need code have a module for each part of the specification.
 
 pub(crate) mod access;
+pub mod admission;
 pub(crate) mod archive;
 mod auth;
 pub mod basics;

@@ -11,7 +11,11 @@ use crate::{Case, Verdict};
 
 /// The letters, groups, clauses and whole names of cases that may fail.
 #[derive(Clone, Debug, Default)]
-pub struct Known(BTreeSet<String>);
+pub struct Known {
+    entries: BTreeSet<String>,
+    /// Whether an entry that passes fails the run.
+    pub is_strict: bool,
+}
 
 impl Known {
     /// Adds the names in a list, which are separated by white space or commas.
@@ -27,7 +31,7 @@ impl Known {
             if !cases.iter().any(|case| case.is_named_by(&which)) {
                 return Err(format!("there is no case {given:?}; --list shows them all"));
             }
-            self.0.insert(which);
+            self.entries.insert(which);
         }
         Ok(())
     }
@@ -49,7 +53,11 @@ impl Known {
     /// Whether the verdict is a known failure, or is unclear and needs a case that is one.
     #[must_use]
     pub fn excuses(&self, verdict: &Verdict) -> bool {
-        let has = |name: &str| self.0.iter().any(|which| crate::case::names(which, name));
+        let has = |name: &str| {
+            self.entries
+                .iter()
+                .any(|which| crate::case::names(which, name))
+        };
         match verdict.status() {
             Status::Pass | Status::Skip => false,
             Status::Fail => has(&verdict.case.name),
@@ -63,10 +71,20 @@ impl Known {
     /// The entries whose cases pass, as far as they were tried.
     #[must_use]
     pub fn passing(&self, verdicts: &[Verdict]) -> Vec<&str> {
-        let passes = |which: &&str| {
-            let named = verdicts.iter().filter(|it| it.case.is_named_by(which));
-            named.map(Verdict::status).max() == Some(Status::Pass)
-        };
-        self.0.iter().map(String::as_str).filter(passes).collect()
+        let entries = self.entries.iter().map(String::as_str);
+        entries.filter(|entry| passes(entry, verdicts)).collect()
     }
+
+    /// Whether a verdict fails the run, because it belongs to an entry that has passed.
+    pub(crate) fn is_unexpected_pass(&self, verdict: &Verdict, all: &[Verdict]) -> bool {
+        let is_outdated = |entry: &String| verdict.case.is_named_by(entry) && passes(entry, all);
+        self.is_strict && verdict.status() == Status::Pass && self.entries.iter().any(is_outdated)
+    }
+}
+
+fn passes(entry: &str, verdicts: &[Verdict]) -> bool {
+    let named = verdicts
+        .iter()
+        .filter(|verdict| verdict.case.is_named_by(entry));
+    named.map(Verdict::status).max() == Some(Status::Pass)
 }

@@ -42,8 +42,7 @@ pub struct Report {
 }
 
 /// Why `--first` has not tried a case.
-pub const NOT_REACHED: &str =
-    "it stands behind the first that fails, or before where --first began";
+pub const NOT_REACHED: &str = "--first began after this case, or stopped before it";
 
 /// What a verdict says in a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -172,7 +172,7 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     let (limits, sessions) = (subject.limits(), case.connections as u64);
     let is_usual = case.isolation <= Isolation::Alone;
     let why = if is_usual && limits.filelimit.is_some_and(|limit| limit < FEW) {
-        "the server takes very few connections that are not sessions yet (filelimit)"
+        "the server allows too few connections before the upgrade (filelimit)"
     } else if is_usual && limits.max_sessions.is_some_and(|most| sessions > most) {
         &format!(
             "it may have {sessions} sessions at a time, more than the server takes (max-sessions)"
@@ -180,7 +180,7 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     } else if case.isolation == Isolation::Disruptive && !how.disruptive {
         "it disturbs the server's other users, and --disruptive was not given"
     } else if case.isolation == Isolation::Last && !can_shut_down {
-        "how to shut the server down was not given (--shutdown-command)"
+        "the case needs --shutdown-command"
     } else {
         return None;
     };

@@ -1,5 +1,7 @@
 //! Auth (client.md, section 4).
 
+use serde_json::{Value, json};
+
 use super::header::{accepted, random_letters, refused};
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::{ServerTest, header, random_digits, skip_if};
@@ -12,6 +14,8 @@ pub(super) fn cases() -> Vec<Case> {
             .title("the hash is right also for 256 bytes, where the length byte of SipHash wraps"),
         case("A1.1/short", short).title("the hash is right also for seven, eight and nine bytes of names"),
         case("A1.4/fullwidth", fullwidth).title("auth is refused: digits that are not ASCII"),
+        case("A2.1/no-bypass", no_bypass)
+            .title("a server with a key refuses an auth that is empty or contains no hash"),
         case("A2.2/wrong", wrong_with_key)
             .title("a server with a key refuses every other auth than the hash of the pair"),
         case("A2.4/wrong", wrong_without_key)
@@ -72,6 +76,41 @@ fn fullwidth(test: &mut ServerTest) -> Judged {
     refuses(test, &auth, "the hash in full-width digits")
 }
 
+/// The strict cases about malformed fields belong to *complete*. But anyone can send these fields
+/// without the key, so a server that accepts one has no authentication.
+fn no_bypass(test: &mut ServerTest) -> Judged {
+    test.key()?;
+    control(test)?;
+    let texts = [
+        "",
+        " ",
+        "x",
+        "0x",
+        "-1",
+        "\0",
+        "not hexadecimal!",
+        "fffffffffffffffff",
+    ];
+    let others = [
+        json!(null),
+        json!(true),
+        json!(false),
+        json!(0),
+        json!([]),
+        json!({}),
+    ];
+    let auths = texts.map(Value::from).into_iter().chain(others);
+    let fields = auths
+        .map(|auth| ("auth", auth))
+        .chain([("peer", json!(true))]);
+    for (name, value) in fields {
+        let header = json!({"uid": "alice", "channel": test.channel, name: value});
+        let what = format!("a header with \"{name}\":{value} and no hash");
+        refused(test, &Frame::text(header.to_string()), None, &what)?;
+    }
+    Ok(())
+}
+
 fn wrong_with_key(test: &mut ServerTest) -> Judged {
     let (key, channel) = (&*test.key()?, &*test.channel.clone());
     let others = [
@@ -128,8 +167,6 @@ fn close_reason(test: &mut ServerTest) -> Judged {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
 
     #[test]

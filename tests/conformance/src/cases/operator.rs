@@ -30,7 +30,7 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 fn blocked(test: &mut ServerTest) -> Judged {
-    let why = "how to block clients was not given (--block-command)";
+    let why = "the case needs --block-command";
     let command = test.target().block.clone().ok_or(Stop::Skip(why.into()))?;
     let (mut alice, _bob) = test.pair()?;
     test.note(format!("runs {command}"));

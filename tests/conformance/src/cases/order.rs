@@ -9,9 +9,9 @@ use super::Case;
 /// The verdicts that an implementation can reach. The higher one includes the lower one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Goal {
-    /// Nothing fails that correct clients notice in ordinary use; an ordinary WebSocket library is enough
+    /// Every MUST that matters in ordinary use; an ordinary WebSocket library is enough
     Interoperable,
-    /// Every MUST is kept
+    /// Every MUST, including exact limits, timers and the refusal of invalid input
     Complete,
 }
 

@@ -15,32 +15,33 @@ const BURST: usize = 500;
 const BATCH: usize = 20;
 
 /// Checks that a running server lets the tester send at full speed, unless its rate is declared.
+/// Returns a note for the user if the server is slow, but nothing proves that it has a rate.
 ///
 /// # Errors
 /// The server has a send rate. The text says how to lift or declare it.
-pub fn check(subject: &Subject) -> Result<(), String> {
+pub fn check(subject: &Subject) -> Result<Option<String>, String> {
+    const ADVICE: &str = "To run all cases, turn the rate off (for mles, with --send-rate none). \
+        To run most cases slowly, declare the rate, as in --set send-rate=120/m,256MiB/h.";
     let Subject::Server(target) = subject else {
-        return Ok(());
+        return Ok(None);
     };
     if target.limits.send_rate.is_some() {
-        return Ok(());
+        return Ok(None);
     }
     let mut test = ServerTest::new(target.clone(), &case("A8.1", |_| Ok(())));
     test.channel = detection_channel();
-    let evidence = match burst(&mut test) {
-        Ok(Burst::Arrived) => return Ok(()),
-        Ok(Burst::Slowed(count)) => format!("it was slow to forward {count} messages"),
-        Ok(Burst::Stopped) | Err(_) if refuses_with_429(&test) => {
-            "it has answered a message with status 429".to_owned()
-        }
+    match burst(&mut test) {
+        Ok(Burst::Arrived) => Ok(None),
+        _ if refuses_with_429(&test) => Err(format!(
+            "the server has a send rate: it has answered a message with status 429. {ADVICE}"
+        )),
+        Ok(Burst::Slowed(count)) => Ok(Some(format!(
+            "the server was slow to forward {count} messages. If cases time out, raise --patience \
+             or lower --connections. A send rate could also be the cause. {ADVICE}"
+        ))),
         // The cases will report what is wrong with this server.
-        Ok(Burst::Stopped) | Err(_) => return Ok(()),
-    };
-    Err(format!(
-        "the server seems to have a send rate: {evidence}. To run all cases, turn the rate off \
-         (for mles, with --send-rate none). To run most cases slowly, declare the rate, as in \
-         --set send-rate=120/m,256MiB/h. If the server has no rate, use --set send-rate=none."
-    ))
+        Ok(Burst::Stopped) | Err(_) => Ok(None),
+    }
 }
 
 enum Burst {
@@ -73,8 +74,9 @@ fn burst(test: &mut ServerTest) -> Judged<Burst> {
     Ok(Burst::Arrived)
 }
 
-/// A8.4
+/// A8.4. The server's buckets refill meanwhile, so one accepted message proves nothing.
 fn refuses_with_429(test: &ServerTest) -> bool {
-    let response = Call::post(&test.channel, "detection").send(test);
-    response.is_ok_and(|response| response.status == 429)
+    let post = |_| Call::post(&test.channel, "detection").send(test).ok();
+    let mut statuses = (0..BATCH).map_while(post).map(|response| response.status);
+    statuses.find(|status| !(200..300).contains(status)) == Some(429)
 }

@@ -18,7 +18,7 @@ impl ServerTest {
         // Else joins are refused (C1.8).
         let bytes = self.limits().history_bytes;
         let why = format!(
-            "all histories have {bytes} bytes, which channels without any use up: no peer may join them then"
+            "history-bytes is only {bytes}, so the server may refuse the joins of a peer (C1.8)"
         );
         skip_if(bytes < 64 << 10, why)?;
         let dialer = random_uid();
@@ -26,7 +26,7 @@ impl ServerTest {
             .with_nonces(who, &[&dialer])
             .map_err(Stop::on_the_way)?;
         let Some(acceptor) = response.field("Mles-Nonce") else {
-            let why = "the server gives no nonce, as one that knows no peering";
+            let why = "the server sends no nonce, so it does not support peering";
             return Err(Stop::Inconclusive(why.into()));
         };
         let nonces = [dialer, acceptor.to_owned()];

@@ -31,6 +31,9 @@ pub fn document(report: &Report) -> String {
 
 /// The element that says why a case has not passed, and its message.
 fn problem(report: &Report, verdict: &Verdict) -> Option<(&'static str, String)> {
+    if report.known.is_unexpected_pass(verdict, &report.verdicts) {
+        return Some(("failure", "listed as known to fail, but passed".into()));
+    }
     let (element, message) = match verdict.result.as_ref().err()? {
         Stop::Fail { expected, came } => ("failure", format!("expected {expected}; came: {came}")),
         Stop::Inconclusive(why) => ("error", why.clone()),

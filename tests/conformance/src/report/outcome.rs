@@ -39,6 +39,9 @@ impl Report {
     /// 0 if every MUST that was tried is kept, known failures aside; 1 if one is not; 3 if of one it cannot be said.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
+        if self.known.is_strict && !self.known.passing(&self.verdicts).is_empty() {
+            return 1;
+        }
         let counting = self
             .musts(Goal::Complete)
             .filter(|it| !self.known.excuses(it));
@@ -60,8 +63,13 @@ impl Report {
         }
         let passing = self.known.passing(&self.verdicts).join(" ");
         if !passing.is_empty() {
+            let status = if self.known.is_strict {
+                Status::Fail
+            } else {
+                Status::Pass
+            };
             lines.push((
-                Status::Pass,
+                status,
                 format!("listed as known to fail, but passed: {passing}"),
             ));
         }

@@ -8,7 +8,7 @@ use crate::wire::Response;
 
 /// Why what is about links is skipped.
 pub(crate) const NO_PEERS: &str =
-    "the server takes no peers, or it was not said that it does (--peer-key-file, --peering)";
+    "the case needs a server that accepts peers (--peer-key-file, --peering)";
 
 /// Skips the case if this is so.
 pub(crate) fn skip_if(is_so: bool, why: impl Into<String>) -> Judged {
@@ -92,7 +92,7 @@ impl ServerTest {
         const LEAST: Duration = Duration::from_millis(250);
         let interval = self.limits().ping_interval;
         let why = format!(
-            "members are taken for dead after {} ms (ping-interval), too soon for the tester to attend to several",
+            "the server closes silent members after {} ms (ping-interval), which is too soon for this case",
             (interval * 4).as_millis()
         );
         skip_if(interval < LEAST, why)

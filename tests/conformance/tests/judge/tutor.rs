@@ -4,15 +4,19 @@
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener};
 use std::thread;
+use std::time::Duration;
 
 use black_box::{Launch, PEER_KEY, STD, Server};
 use mles_conformance::cases::order::STEPS;
+use mles_conformance::hash;
 use mles_conformance::wire::{Frame, Opcode, certificate};
 
 use crate::command::{Said, Tester};
 use crate::hooks::Direction::Down;
 use crate::hooks::link::refuses_turns;
-use crate::hooks::{Hooks, is_data, loses, loses_all, on, response};
+use crate::hooks::{
+    Hooks, is_data, is_text, loses, loses_all, on, on_header, parsed, response, tick,
+};
 use crate::mutants::messages::echo;
 use crate::proxy::{Entry, Proxy};
 
@@ -58,6 +62,81 @@ fn who_cannot_be_reached_or_speaks_no_tls_ends_it_before_any_case() {
     ] {
         Tester::of(address).refuses("--insecure", why);
     }
+}
+
+#[test]
+fn a_run_that_cannot_start_leaves_no_earlier_report() {
+    let tester = Tester::of(who_says(""));
+    let reports = ["junit", "json", "html"];
+    for name in reports {
+        tester.files.file(name, "all passed");
+    }
+    tester.refuses(
+        "--insecure --junit junit --json json --html html",
+        "TLS handshake",
+    );
+    for name in reports {
+        assert!(!tester.files.path().join(name).exists(), "{name}");
+    }
+}
+
+#[test]
+fn a_server_that_wants_another_key_gets_no_verdict() {
+    let server = Launch::new(&STD).env("MLES_KEY", "hush").start();
+    let tester = Tester::of(server.address());
+    tester.refuses("--insecure", "requires a key");
+    tester.files.file("key", "another");
+    tester.refuses("--insecure --key-file key", "refuses the key of --key-file");
+    tester.run("--key-file key --only A1.1/short").exits(1);
+}
+
+#[test]
+fn a_server_that_admits_an_empty_auth_is_not_interoperable() {
+    let server = Launch::new(&STD).env("MLES_KEY", "hush").start();
+    let proxy = Proxy::start(server.address(), Entry::default(), || {
+        on_header(|frame, _| {
+            let mut header = parsed(frame);
+            if header["auth"] == "" {
+                let [uid, channel] = ["uid", "channel"].map(|name| header[name].as_str().unwrap());
+                header["auth"] = format!("{:016x}", hash(&[uid, channel, "hush"])).into();
+                frame.payload = header.to_string().into();
+            }
+        })
+    });
+    let tester = Tester::of(proxy.addresses()[0]);
+    tester.files.file("key", "hush");
+    let said = tester.run("--key-file key --goal interoperable --only A2.1");
+    said.exits(1).has("✗ not interoperable").has(r#""auth":"""#);
+}
+
+#[test]
+fn a_slow_server_without_a_send_rate_is_tested() {
+    let (tester, _server) = behind(|| {
+        let holds = loses(Down, |frame, wires| {
+            let is_held = is_text(frame, "detection") && wires.uid == "bob";
+            wires.shared().frames.extend(is_held.then(|| frame.clone()));
+            is_held
+        });
+        holds.and(tick(|wires| {
+            let held = wires.shared().frames.pop_if(|_| wires.uid == "bob");
+            if let Some(frame) = held {
+                thread::sleep(Duration::from_millis(50));
+                wires.send(Down, frame);
+            }
+        }))
+    });
+    tester.run("--only H1.3").exits(0).has("slow to forward");
+}
+
+#[test]
+fn a_known_failure_that_passes_fails_a_strict_run() {
+    let (tester, _server) = behind(echo);
+    let args = "--only T1.5/upgrade --only M1.2 --except M1.2 --strict-except --junit report";
+    tester.run(args).exits(0);
+    let said = tester.run(&format!("{args} --except T1.5"));
+    said.exits(1)
+        .has("✗ listed as known to fail, but passed: T1.5");
+    assert!(tester.read("report").contains(r#"failures="1""#));
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! One run: which cases are tried when, and what is printed meanwhile.
 
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::time::Instant;
 
 use mles_conformance::cases::basics::BASICS;
 use mles_conformance::cases::order::{self, STEPS};
-use mles_conformance::cases::send_rate;
+use mles_conformance::cases::{admission, send_rate};
 use mles_conformance::report::terminal::{Screen, Style};
 use mles_conformance::report::{NOT_REACHED, Report, Status};
 use mles_conformance::{
@@ -26,6 +26,8 @@ pub(crate) struct Job {
     style: Style,
     command: String,
     began: Instant,
+    /// Whether the user has been told that the server is slow.
+    is_slow: AtomicBool,
 }
 
 impl Job {
@@ -39,6 +41,7 @@ impl Job {
             style: options.style(),
             command: options.again(),
             began: Instant::now(),
+            is_slow: AtomicBool::new(false),
         };
         match &options.first {
             Some(from) => job.walk(cases, from, options),
@@ -73,7 +76,7 @@ impl Job {
             }
         }
         if rest.len() > FEW_CASES {
-            send_rate::check(&self.subject)?;
+            self.check_send_rate()?;
         }
         verdicts.extend(self.judge_some(&rest)?);
         let report = self.report(verdicts);
@@ -96,18 +99,32 @@ impl Job {
                 verdicts.push(verdict);
             });
         });
-        self.rule_out_send_rate(&verdicts)?;
+        self.rule_out_settings(&verdicts)?;
         Ok(verdicts)
     }
 
-    /// Ends the run if a case has not passed, and a send rate may be the cause.
-    fn rule_out_send_rate(&self, verdicts: &[Verdict]) -> Result<(), String> {
+    /// Ends the run if a case has not passed, and a missing key or a send rate is the cause.
+    fn rule_out_settings(&self, verdicts: &[Verdict]) -> Result<(), String> {
         let is_bad =
-            |verdict: &Verdict| verdict.status() > Status::Pass && !self.known.excuses(verdict);
-        match verdicts.iter().any(is_bad) {
-            true => send_rate::check(&self.subject),
-            false => Ok(()),
+            |verdict: &&Verdict| verdict.status() > Status::Pass && !self.known.excuses(verdict);
+        let bad = Vec::from_iter(verdicts.iter().filter(is_bad));
+        if bad.is_empty() {
+            return Ok(());
         }
+        // For a case about keys, a refusal is the result.
+        if bad.iter().any(|verdict| !verdict.case.is_named_by("A")) {
+            admission::check(&self.subject)?;
+        }
+        self.check_send_rate()
+    }
+
+    fn check_send_rate(&self) -> Result<(), String> {
+        if let Some(note) = send_rate::check(&self.subject)?
+            && !self.is_slow.swap(true, Relaxed)
+        {
+            print(&format!("note: {note}\n"))?;
+        }
+        Ok(())
     }
 
     /// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
@@ -129,7 +146,7 @@ impl Job {
                 || format!("step {} is running", number + 1),
                 || run_step(&self.subject, of_step, self.how, &self.known),
             );
-            self.rule_out_send_rate(&walked.verdicts)?;
+            self.rule_out_settings(&walked.verdicts)?;
             let title = STEPS.get(number).map_or("", |step| step.title);
             self.tell(|screen| screen.step(number + 1, title, &walked))?;
             stopped = walked.stopped.map(|nth| walked.verdicts[nth].clone());

@@ -40,6 +40,12 @@ fn judge(options: &Options) -> Result<u8, String> {
             "note: --set is ignored here. A program that the tester starts must use the default limits.\n",
         )?;
     }
+    for file in [&options.json, &options.junit, &options.html]
+        .into_iter()
+        .flatten()
+    {
+        discard(file)?;
+    }
     let report = Job::run(options)?;
     if let Some(file) = &options.json {
         save(file, &format!("{:#}\n", json::value(&report)))?;
@@ -80,6 +86,15 @@ fn print(text: &str) -> Result<(), String> {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.to_string()),
         Ok(()) | Err(_) => Ok(()),
     }
+}
+
+/// Removes an earlier report, which could be mistaken for the result of a run that ends early.
+fn discard(file: &Path) -> Result<(), String> {
+    // A symbolic link or a mounted file has to stay in place, so it is only emptied.
+    if file.is_file() && (file.is_symlink() || std::fs::remove_file(file).is_err()) {
+        save(file, "")?;
+    }
+    Ok(())
 }
 
 fn save(file: &Path, text: &str) -> Result<(), String> {

@@ -15,25 +15,25 @@ use mles_conformance::{Case, Known, Program, Run, Subject, Target};
 
 use crate::selection::{Aim, no_such_case};
 
-/// Judges an implementation of Mles over the network, clause by clause of the specification.
+/// Tests over the network whether a server or a client follows the specification of Mles.
 ///
-/// It begins with the basics: whether two people can talk. If they cannot, it stops there.
+/// To test a running server, give its URL. The tester begins with ten basic cases, and stops if one of them fails.
 ///
-/// A server is given by its URL. A client is given as a command, which is run for each case: it is to connect to
-/// $MLES_URL as $MLES_UID on $MLES_CHANNEL, with the key $MLES_KEY if there is one, trusting the certificate in the file
-/// $MLES_CA; to send each line of its input as a text message; and to print each message that it receives as a line.
+/// To test a client, give a command with --client. The client must connect to $MLES_URL, trust the certificate in the file
+/// $MLES_CA, and join $MLES_CHANNEL as $MLES_UID, with the key $MLES_KEY if that is set. It must send each line of its
+/// input as a text message, and print each received message as a line.
 ///
-/// How a server dials others is judged by itself: it too is given as a command, which is run for each case. It is to listen
-/// on $MLES_LISTEN, with the clients' key $MLES_KEY if there is one, and to have the peers in $MLES_PEER, with the key
-/// $MLES_PEER_KEY, and bridges to the servers in $MLES_BRIDGE: lists of URLs separated by commas, which may be empty; and to
-/// trust the certificate in the file $MLES_PEER_CA.
+/// To test how a server dials, give a command with --dialer. The server must listen on $MLES_LISTEN, and require the key
+/// $MLES_KEY if that is set. It must dial the peers in $MLES_PEER with the key $MLES_PEER_KEY, bridge to the servers in
+/// $MLES_BRIDGE, and trust the certificate in the file $MLES_PEER_CA. Both lists contain URLs that are separated by commas,
+/// and may be empty.
 ///
-/// A server is original if it does what the published description of Mles v2 requires. It is interoperable if nothing fails
-/// that correct clients notice in ordinary use; a stock WebSocket library is enough for that. It is complete if it keeps
-/// every MUST.
+/// There are three verdicts. An implementation is "original" if it meets the published description of Mles v2. It is
+/// "interoperable" if it meets every MUST that matters in ordinary use, including authentication. It is "complete" if it
+/// meets every MUST.
 ///
-/// Exit status: 0 if every MUST that was tried is kept, 1 if one is not, 2 if there was nothing to judge, 3 if of some
-/// MUSTs it cannot be said. Known failures (--except) do not count.
+/// The exit status is 0 if every tested MUST passed, 1 if a MUST failed, 2 if the test could not run, and 3 if a MUST was
+/// unclear. Known failures (--except) do not count.
 #[derive(Debug, Parser)]
 #[command(name = "mles-conformance", version)]
 #[command(mut_group("random_runs", |it| it.conflicts_with_all(["server", "client", "dialer", "list", "print_rules", "only", "json", "html", "junit"])))]
@@ -41,22 +41,22 @@ pub(crate) struct Options {
     /// The server: wss://host:port
     #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer", "random_runs"], conflicts_with_all = ["client", "dialer"])]
     server: Option<String>,
-    /// Judge a client: the command that runs it, for the shell
+    /// Test a client, which this shell command starts for each case
     #[arg(long, value_name = "COMMAND")]
     client: Option<String>,
     /// The port on which to wait for that client; cases then run one at a time [default: any that is free]
     #[arg(long, requires = "client", conflicts_with_all = ["server", "dialer"])]
     port: Option<u16>,
-    /// Judge how a server dials its peers and bridges: the command that runs it, for the shell
+    /// Test how a server dials peers and bridges; this shell command starts it for each case
     #[arg(long, value_name = "COMMAND", conflicts_with = "client")]
     dialer: Option<String>,
     /// A file with the key of the server's clients, if it has one
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
-    /// A file with the key of the server's peers: judge it as a server that takes peers, too
+    /// Also test peering, with the peer key in this file
     #[arg(long, value_name = "FILE", conflicts_with = "peering")]
     peer_key_file: Option<PathBuf>,
-    /// The server takes peers without a key: judge that too
+    /// Also test peering, on a server that accepts peers without a key
     #[arg(long)]
     peering: bool,
     /// Test keys and permissions, and nothing else: the server has the rules of --print-rules
@@ -65,13 +65,13 @@ pub(crate) struct Options {
     /// Print the rules to configure for --rules
     #[arg(long, exclusive = true)]
     pub(crate) print_rules: bool,
-    /// Take any certificate
+    /// Accept any certificate
     #[arg(long, conflicts_with = "ca")]
     insecure: bool,
     /// Trust the certificates in this file (PEM)
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
-    /// Judge only these: a letter, group, clause or case, such as J, J2, J2.1 or J2.1/oldest-first (may be repeated)
+    /// Run only these: a letter, group, clause or case, such as J, J2, J2.1 or J2.1/oldest-first (may be repeated)
     #[arg(long, value_name = "WHICH")]
     pub(crate) only: Vec<String>,
     /// Play the cases in this file instead of the built-in ones: JSON of at most 1 MiB, see spec/vectors/README.md
@@ -86,10 +86,13 @@ pub(crate) struct Options {
     /// A file of known failures, one a line; # begins a comment (may be repeated)
     #[arg(long, value_name = "FILE")]
     except_file: Vec<PathBuf>,
-    /// What the server is configured to, named as its options: limit=100, ping-interval=2s (may be repeated)
+    /// Exit with status 1 if a known failure passes
+    #[arg(long)]
+    strict_except: bool,
+    /// A limit of the server that differs from its default: limit=100, ping-interval=2s (may be repeated)
     #[arg(long, value_name = "LIMIT=VALUE")]
     set: Vec<String>,
-    /// One thing to do after the other: try the cases in the order in which one builds a server, and stop at the first that
+    /// Run the cases in the order in which you would build a server, and stop at the first that
     /// fails. With =WHERE, begin at this step (number or name), or at this case, clause, group or letter
     #[arg(long, value_name = "WHERE", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub(crate) first: Option<String>,
@@ -111,7 +114,7 @@ pub(crate) struct Options {
     /// How many connections there may be at a time [default: 24; 48 to a server on this machine]
     #[arg(long, value_name = "COUNT")]
     connections: Option<usize>,
-    /// How long what has to happen at once may take, in seconds; less than the probe's timeout
+    /// How long to wait for an immediate reaction, in seconds; less than probe-timeout
     #[arg(long, value_name = "SECONDS", default_value_t = 4.0)]
     patience: f32,
     /// Write the report as JSON to this file
@@ -206,6 +209,7 @@ impl Options {
         for file in &self.except_file {
             known.add_file(file, &all)?;
         }
+        known.is_strict = self.strict_except;
         Ok(known)
     }
 

@@ -9,9 +9,9 @@ use mles_conformance::cases::{self, original};
 pub(crate) enum Aim {
     /// What the published description of Mles v2 requires
     Original,
-    /// Nothing fails that correct clients notice in ordinary use; an ordinary WebSocket library is enough
+    /// Every MUST that matters in ordinary use; an ordinary WebSocket library is enough
     Interoperable,
-    /// Every MUST is kept
+    /// Every MUST, including exact limits, timers and the refusal of invalid input
     Complete,
 }
 

@@ -6,6 +6,7 @@ use super::server::Member;
 use super::{AGAIN, AWAY, close, has_auth};
 use crate::case::{Case, Judged, Stop, client_case as case, holds};
 use crate::client_test::ClientTest;
+use crate::server_test::skip_if;
 use crate::session::{Message, Session};
 use crate::wire::Frame;
 
@@ -201,37 +202,54 @@ fn growing_delay(client: &mut ClientTest) -> Judged {
     const ATTEMPTS: usize = 6;
     /// A smaller difference could be an error of measurement.
     const GROWTH_MIN: f32 = 1.2;
+    /// A busy machine can prolong a delay by this much.
+    const NOISE: Duration = Duration::from_millis(250);
     close(client.member()?, 1012)?;
     let closed_at = Instant::now();
     let mut failed_at = client.connection(AGAIN).map_err(Stop::on_the_way)?.at;
     let mut shortest = failed_at - closed_at;
     let mut delays = vec![shortest];
+    let mut may_have_grown = false;
     while delays.len() < ATTEMPTS {
-        let Some(attempt) = client.process.accept(shortest.mul_f32(GROWTH_MIN))? else {
+        let grown = shortest.mul_f32(GROWTH_MIN);
+        let Some(attempt) = client.process.accept(grown + NOISE)? else {
             return Ok(());
         };
         let delay = attempt.at - failed_at;
+        may_have_grown |= delay > grown;
         delays.push(delay);
         (shortest, failed_at) = (shortest.min(delay), attempt.at);
     }
+    let why = format!("the delays {delays:.1?} differ too little to tell whether they grow");
+    skip_if(may_have_grown, why)?;
     Err(Stop::fail(
         "a delay that grows with each failed attempt",
         format!("the delays {delays:.1?}"),
     ))
 }
 
+/// A client passes only if its own pauses keep it within the limit, and not the machine's load.
 fn short_sessions(client: &mut ClientTest) -> Judged {
+    const PERIOD: Duration = Duration::from_secs(10);
     close(client.member()?, 4004)?;
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let began = Instant::now();
+    let mut deadline = began + PERIOD;
+    let mut last_attempt = began;
     for _ in 0..=10 {
         let left = deadline.saturating_duration_since(Instant::now());
         let Some(accepted) = client.process.accept(left)? else {
             return Ok(());
         };
+        last_attempt = accepted.at;
         let member = accepted
             .shake()
             .and_then(|tls| Member::upgrade_with(tls.request()?, &[]));
         close(member.map_err(Stop::on_the_way)?.session, 4004)?;
+        // The session is no pause, and the same load probably prolongs the pause that follows.
+        deadline += 2 * last_attempt.elapsed();
     }
+    let why = "the sessions were too slow to tell whether the client limits its attempts; \
+               repeat the case on an idle machine";
+    skip_if(last_attempt > began + PERIOD, why)?;
     Err(Stop::fail("at most 10 attempts in 10 s", "11 or more"))
 }

@@ -88,7 +88,7 @@ fn room_last(test: &mut ServerTest) -> Judged {
 fn one_too_many(test: &ServerTest) -> Judged<(Vec<Connection>, Connection, Response)> {
     let Some(most) = test.limits().max_sessions else {
         return Err(Stop::Skip(
-            "how many sessions the server takes was not given (--set max-sessions=…)".into(),
+            "the case needs the server's session limit (--set max-sessions=…)".into(),
         ));
     };
     let per_source = test.limits().per_ip_limit;

@@ -52,13 +52,13 @@ pub(super) fn bound(test: &ServerTest) -> Judged<u64> {
     let bound = limits.history_channel_bytes;
     let why = format!("the server keeps {} messages", limits.limit);
     skip_if(limits.limit < 8, why)?;
-    let why = format!("the bound of a channel, {bound} bytes, is not between 16 KiB and 64 MiB");
+    let why = format!("history-channel-bytes is {bound}, but the case needs 16 KiB to 64 MiB");
     skip_if(!(16 << 10..=64 << 20).contains(&bound), why)?;
     test.replays_have_time(bound)?;
-    let why = "the bound of all channels is less than twice that of one";
+    let why = "the case needs history-bytes to be at least twice history-channel-bytes";
     skip_if(limits.history_bytes < 2 * bound, why)?;
     test.keeps_bulk(bound)?;
-    let why = "so few messages of the largest size do not fill a history";
+    let why = "the count limit and max-message are too low to reach history-channel-bytes";
     skip_if(longest(test) * (limits.limit - 6) < bound, why)?;
     Ok(bound)
 }

@@ -73,7 +73,7 @@ fn oldest_first(test: &mut ServerTest) -> Judged {
 fn texts_stay(test: &mut ServerTest) -> Judged {
     let bound = bound(test)?;
     let mut book = Book::open(test, "alice")?;
-    let why = "the server keeps so many messages that a text costs more than its share";
+    let why = "the count limit is so high that even a short text counts as a large entry (M3.12)";
     let is_large = (book.overhead() + 40) * 2 * test.limits().limit > bound;
     skip_if(is_large, why)?;
     book.loses_large_entries_first();
@@ -120,7 +120,7 @@ fn above_the_total(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
     let own = CHANNEL_FLAT + test.channel.len() as u64;
     let (total, bound) = (limits.history_bytes, limits.history_channel_bytes);
-    let why = "what the bound of a channel lets in never costs more than the total bound";
+    let why = "the case needs history-channel-bytes to be as large as history-bytes";
     skip_if(bound + own <= total, why)?;
     let why = "the history is too small, or too large";
     let is_unfit = limits.limit < 8 || !(16 << 10..=64 << 20).contains(&total);
@@ -150,7 +150,7 @@ fn limit_before_bound(test: &mut ServerTest) -> Judged {
     let mut book = Book::open(test, "alice")?;
     // As many messages as the limit says, and as many bytes as the bound says.
     let small = book.overhead() + 20;
-    let why = format!("the bound of a channel, {bound} bytes, has no room for {limit} messages");
+    let why = format!("history-channel-bytes is {bound}, which is too small for {limit} messages");
     skip_if((limit + 4) * small > bound / 2, why)?;
     let missing = |book: &Book| limit.saturating_sub(book.messages() + book.count_to_fill(test));
     while missing(&book) > 0 {

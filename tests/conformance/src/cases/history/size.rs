@@ -19,7 +19,7 @@ const UNFINISHED: usize = 10;
 fn closed_with_4004(test: &mut ServerTest) -> Judged {
     const MOST: u64 = 64 << 20;
     let size = test.limits().max_message;
-    let why = format!("the largest message has {size} bytes; this is tried with up to {MOST}");
+    let why = format!("the largest message has {size} bytes, but the case supports at most {MOST}");
     skip_if(size > MOST, why)?;
     let (mut alice, mut bob) = test.pair()?;
     let channel = test.another_channel();

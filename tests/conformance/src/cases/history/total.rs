@@ -30,12 +30,14 @@ fn least_active_first(test: &mut ServerTest) -> Judged {
     let limits = test.limits().clone();
     let (total, messages) = (limits.history_bytes, limits.limit - 6);
     let cost = (bound / (2 * limits.limit)).min(limits.max_message); // M3.12
-    let why = format!("an entry within its share costs at most {cost} bytes; this needs 200");
+    let why = format!(
+        "entries above {cost} bytes count as large (M3.12), but the case needs small ones of 200 bytes"
+    );
     skip_if(cost < 200, why)?;
     let full = messages * cost;
     let fit = total / full;
     let why = format!(
-        "this is tried with a total bound of up to 256 MiB that holds five full channels or more; \
+        "the case needs history-bytes of at most 256 MiB, with room for five full channels; \
              it is {total} bytes, and a channel full of small messages costs {full}"
     );
     let overhead = (fit + 3) * OVERHEAD + limits.limit * FLAT; // L3.9
@@ -92,7 +94,7 @@ fn costs_nothing(test: &mut ServerTest) -> Judged {
     const MOST: u64 = 1 << 20;
     let total = test.limits().history_bytes;
     let why = format!(
-        "too many channels would be needed for a total bound of {total} bytes; \
+        "too many channels would be needed to fill {total} bytes of history; \
              this is tried with 64 KiB to 1 MiB (--set history-bytes=…)"
     );
     skip_if(!(64 << 10..=MOST).contains(&total), why)?;

@@ -25,7 +25,7 @@ fn lagging(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
     let size = limits.max_message.min(1 << 19);
     let outbox = limits.outbox;
-    let why = "the outboxes of the server are so long that nobody lags soon";
+    let why = "the outbox is too large to make a member lag quickly";
     skip_if(outbox > 16 << 20, why)?;
     let mut alice = test.join_slim("alice")?;
     let mut bob = test.join("bob")?;

@@ -68,7 +68,7 @@ fn own_max(link: &Link) -> Judged<(u64, Duration)> {
     let max = max.ok_or(Stop::Inconclusive(
         "the server's handshake has no `max`".into(),
     ))?;
-    let why = "the server takes payloads that are too long to be tried";
+    let why = "the server's largest payload is too large for the tester to exceed";
     skip_if(max > 64 << 20, why)?;
     Ok((
         max,

@@ -44,7 +44,7 @@ fn announced_again(test: &mut ServerTest) -> Judged {
         alice.hears(&text).map_err(Stop::on_the_way)?;
     }
     let (replayed, mut carol) = test.replay("carol", &mut alice)?;
-    let why = "the server leaves nobody out";
+    let why = "the server omits no announcements from a replay (J2.9)";
     let is_replayed = replayed.iter().any(|heard| heard.equals(&announcement));
     skip_if(is_replayed, why)?;
     zoe(&mut link, &Message::text("zoe speaks"))?;
@@ -105,7 +105,7 @@ fn greatest(test: &mut ServerTest) -> Judged {
 
 fn goes_on_above(test: &mut ServerTest) -> Judged {
     let limits = test.limits().clone();
-    let why = "the histories of the server have too much room to be filled";
+    let why = "the server's history limits are too high for the tester to reach";
     skip_if(limits.history_bytes > 128 << 20, why)?;
     let channel = test.channel.clone();
     let (mut link, mut alice) = test.link_and_alice()?;

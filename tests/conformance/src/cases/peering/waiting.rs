@@ -20,7 +20,7 @@ fn too_much(test: &mut ServerTest) -> Judged {
     test.keeps(4, 2048)?;
     let limits = test.limits().clone();
     let bound = limits.history_channel_bytes;
-    let why = "the channel's bound is too great to be tried";
+    let why = "history-channel-bytes is too high for the tester to reach";
     skip_if(bound == 0 || bound > 8 << 20, why)?;
     let channel = test.channel.clone();
     let (mut alice, mut dave) = test.pair()?;
@@ -37,7 +37,7 @@ fn too_much(test: &mut ServerTest) -> Judged {
             alice.send(&payload.frame())?;
             dave.hears_message(&payload).map_err(Stop::on_the_way)?;
         }
-        let why = "the server is too far away, or too slow, to say so much to it in 2 s";
+        let why = "the connection is too slow to send the case's messages within 2 s";
         skip_if(began.elapsed() >= WAIT * 9 / 10, why)?;
         // It is over before it would be.
         let left = (WAIT * 95 / 100).saturating_sub(began.elapsed());

@@ -203,7 +203,7 @@ fn lags(test: &mut ServerTest) -> Judged {
 
 fn counts_as_a_session(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
-    let why = "how many sessions the server takes was not given (--set max-sessions=…)";
+    let why = "the case needs the server's session limit (--set max-sessions=…)";
     let most = limits.max_sessions.ok_or_else(|| Stop::Skip(why.into()))?;
     let per_source = limits.per_ip_limit.filter(|_| !test.target().is_near());
     let why = format!("the server takes {most} sessions, more than can be opened");

@@ -99,7 +99,7 @@ fn stays_a_member(test: &mut ServerTest) -> Judged {
 }
 
 fn has_lagged(stall: &Stall, drained: &Drained) -> Judged {
-    let why = "alice has got everything, so that she was not lagging";
+    let why = "the slow member received every message, so it never became lagging";
     match drained.loads < stall.sent() {
         true => Ok(()),
         false => Err(Stop::Inconclusive(why.into())),

@@ -61,13 +61,13 @@ fn waiting(test: &mut ServerTest, bytes: u64) -> Judged<Stall> {
 }
 
 fn up_to_the_bound(test: &mut ServerTest) -> Judged {
-    let why = "what waited had just as many bytes as may wait";
+    let why = "the queued messages filled the outbox exactly, and did not exceed it";
     waiting(test, outbox(test)?)?.gets_all(test, why)
 }
 
 fn any_length(test: &mut ServerTest) -> Judged {
     let length = outbox(test)? + 60_000;
-    let why = "no message is longer than the outbox";
+    let why = "the case needs max-message to be larger than the outbox";
     skip_if(length > test.limits().max_message, why)?;
     let mut stall = Stall::behind_a_giant(test, &[length])?;
     stall.gets_all(test, "one was in progress, and only one waited")

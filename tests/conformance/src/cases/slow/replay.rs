@@ -117,11 +117,11 @@ fn slowest_joiners(test: &mut ServerTest) -> Judged {
     let size = history(test)?;
     let limits = test.limits().clone();
     let limit = limits.limit;
-    let why = format!("so many messages as a history keeps would be needed, {limit}");
+    let why = format!("the case would have to send {limit} messages to fill the history");
     skip_if(limit > 2000, why)?;
     // It takes a while, and nobody may be closed for anything else meanwhile.
     const A_WHILE: Duration = Duration::from_secs(30);
-    let why = "who does not read is closed too soon, for its replay or its silence";
+    let why = "replay-timeout or ping-interval is too short for a member that does not read";
     let is_too_soon = limits.replay_timeout < A_WHILE || limits.ping_interval * 4 < A_WHILE;
     skip_if(is_too_soon, why)?;
     test.note("how much do the sockets take?");

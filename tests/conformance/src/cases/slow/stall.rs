@@ -110,7 +110,7 @@ pub(in crate::cases) const GIANT: u64 = 12 << 20;
 fn takes_a_giant(test: &ServerTest) -> Judged {
     let most = test.limits().max_message;
     let why = format!(
-        "a message of {GIANT} bytes is needed, so that no socket takes it all, \
+        "a message of {GIANT} bytes is needed, to exceed the socket buffers, \
          and room for it and as much again; the largest message has {most} bytes"
     );
     // It is under way to two at a time, and all that is may be bounded to two of the largest (L3.10).
@@ -121,7 +121,7 @@ fn takes_a_giant(test: &ServerTest) -> Judged {
 pub(in crate::cases) fn may_lag(test: &ServerTest) -> Judged<u64> {
     takes_a_giant(test)?;
     let excess = test.limits().outbox + 1000;
-    let why = "no message is longer than the outbox";
+    let why = "the case needs max-message to be larger than the outbox";
     skip_if(excess > test.limits().max_message, why).map(|()| excess)
 }
 
@@ -129,7 +129,7 @@ pub(in crate::cases) fn may_lag(test: &ServerTest) -> Judged<u64> {
 pub(super) fn outbox(test: &ServerTest) -> Judged<u64> {
     const MOST: u64 = 32 << 20;
     let outbox = test.limits().outbox;
-    let why = format!("the bound of an outbox is {outbox} bytes; this is tried with up to {MOST}");
+    let why = format!("the outbox limit is {outbox} bytes, but the case supports at most {MOST}");
     skip_if(outbox > MOST, why).map(|()| outbox)
 }
 
@@ -306,9 +306,7 @@ impl Stall {
         test.note("how much do the sockets take?");
         test.channel = test.another_channel();
         let taken = overflow(test).map_err(Stop::on_the_way)?.bytes;
-        let why = format!(
-            "sockets take up to {taken} bytes, so that it is not certain that anything waited"
-        );
+        let why = format!("sockets take up to {taken} bytes, so the outbox may have stayed empty");
         match taken / 10 * 11 < bytes {
             true => Err(Stop::fail(expected, came.to_string())),
             false => Err(Stop::Inconclusive(why)),
@@ -392,7 +390,7 @@ pub(super) fn history(test: &ServerTest) -> Judged<u64> {
     // What the entries cost besides their bytes, and what else the channel holds.
     let usable = bound - bound / 16;
     let why = format!(
-        "a history of {LEAST} bytes is needed, so that no socket takes it all; the server keeps less"
+        "a history of {LEAST} bytes is needed, to exceed the socket buffers; the server keeps less"
     );
     let keeps_less = usable < LEAST || limits.limit < 2 * usable / load(test);
     skip_if(keeps_less, why)?;

@@ -103,7 +103,7 @@ fn the_one_that_has_just_come(test: &mut ServerTest) -> Judged {
 fn a_quarter_of_the_budget(test: &mut ServerTest) -> Judged {
     const EACH: u64 = 250;
     let quarter = (test.limits().history_bytes / 4).max(1 << 20);
-    let why = "the byte budget is too great for it to be tried";
+    let why = "history-bytes is too high for the tester to reach";
     skip_if(quarter > 16 << 20, why)?;
     let mut link = test.link("peer")?;
     // A channel of its own for each 250 origins, which stay joined so that none is forgotten.

@@ -42,8 +42,7 @@ fn takes_no_peers(test: &mut ServerTest) -> Judged {
         Some(4011) => Ok(()),
         // Only one that takes peers has to give a nonce.
         Some(4001) if response.field("Mles-Nonce").is_some() => Err(Stop::Skip(
-            "the server seems to take peers, and that was not said (--peer-key-file, --peering)"
-                .into(),
+            "the server seems to accept peers; add --peer-key-file or --peering".into(),
         )),
         _ => Err(Stop::fail(expected, close.to_string())),
     }

@@ -1,5 +1,7 @@
 //! What a search covers.
 
+use std::time::Duration;
+
 use crate::FIRST;
 use crate::trees::part_of_each;
 
@@ -26,6 +28,9 @@ pub(crate) struct Events {
     pub(crate) cut: bool,
     pub(crate) deletion: bool,
     pub(crate) restart: Option<Restart>,
+    pub(crate) timeout: Option<Timeout>,
+    /// The members that may join, each at any node that has none.
+    pub(crate) joins: u8,
     /// How many timers may fire while a packet is in transit. `None` is no limit.
     pub(crate) early_timers: Option<u8>,
 }
@@ -38,6 +43,31 @@ pub(crate) enum Restart {
     Crash,
     /// The archive loses any one message. A join cannot recover an older one, so this needs repair.
     Damage,
+}
+
+/// One node's clock jumps ahead, so that all timeouts up to this kind expire there.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Timeout {
+    /// The wait for the upstream's history (W1.1, S3.2).
+    History,
+    /// The wait for a handshake, for the answer to a turn, or for a suspected upstream (O1.8, G1.7, R1.6).
+    Answer,
+    /// The silence of all links (U1.6).
+    Silence,
+}
+
+impl Timeout {
+    pub(crate) fn length(self) -> Duration {
+        Duration::from_secs(match self {
+            Self::History => 2,
+            Self::Answer => 10,
+            Self::Silence => 20,
+        })
+    }
+
+    pub(crate) fn closes_connections(self) -> bool {
+        self != Self::History
+    }
 }
 
 /// What a store loses in a restart.
@@ -59,6 +89,8 @@ impl Bounds {
                 cut: false,
                 deletion: false,
                 restart: None,
+                timeout: None,
+                joins: 0,
                 early_timers: None,
             },
             window: 1,
@@ -85,6 +117,17 @@ impl Bounds {
 
     pub(crate) fn restart(mut self, restart: Restart) -> Self {
         self.events.restart = Some(restart);
+        self
+    }
+
+    pub(crate) fn timeout(mut self, timeout: Timeout) -> Self {
+        self.events.timeout = Some(timeout);
+        self
+    }
+
+    /// Starts without links and members, instead of from a settled tree.
+    pub(crate) fn joins(mut self, count: u8) -> Self {
+        self.events.joins = count;
         self
     }
 
@@ -116,6 +159,10 @@ impl Bounds {
             state_limit,
             ..self
         }
+    }
+
+    pub(crate) fn starts_settled(&self) -> bool {
+        self.has_members() && self.events.joins == 0
     }
 
     pub(crate) fn has_members(&self) -> bool {

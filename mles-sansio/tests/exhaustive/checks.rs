@@ -49,11 +49,15 @@ impl Network<'_> {
             .filter(|_| state.events.restart.is_none());
         let outcome = Outcome {
             hosts: &hosts,
-            has_failed: self.failures(state) > 0,
+            was_apart: self.failures(state) > 0 || !self.bounds.starts_settled(),
             may_forget_deletion: matches!(restart, Some(Restart::Crash | Restart::WithoutStore)),
             has_lost_data: restart.is_some_and(|restart| restart != Restart::WithStore),
         };
         let members = hosts.iter().flat_map(|host| &host.runtime.member);
+        require(
+            members.clone().all(|member| member.is_live),
+            "W1.2: a member still waits for its replay",
+        )?;
         let mut sent = Vec::from_iter(members.flat_map(|member| &member.sent));
         let expected = self.bounds.events.messages - state.events.messages;
         require(
@@ -97,7 +101,7 @@ fn knows_deletion(host: &Host, id: EntryId) -> bool {
 
 struct Outcome<'a> {
     hosts: &'a [&'a Host],
-    has_failed: bool,
+    was_apart: bool,
     has_lost_data: bool,
     may_forget_deletion: bool,
 }
@@ -142,9 +146,9 @@ impl Outcome<'_> {
         for member in self.hosts.iter().flat_map(|host| &host.runtime.member) {
             if !member.sent.contains(message) && !member.received.contains(&message.id()) {
                 require(!is_newest, "P3: a member lacks a newest message")?;
-                require(self.has_failed, "S1.6: a working link loses a message")?;
+                require(self.was_apart, "S1.6: a working link loses a message")?;
                 require(
-                    member.knows_of_gap,
+                    member.knows_of_gap || member.is_late,
                     "V2.4: a member lacks a message without a gap notice",
                 )?;
             }

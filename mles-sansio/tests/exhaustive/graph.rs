@@ -16,7 +16,7 @@ pub(crate) struct Edge {
     pub(crate) changes_upstream: bool,
 }
 
-/// The edges of each explored state, without cuts and restarts.
+/// The edges of each explored state, without failures.
 #[derive(Default)]
 pub(crate) struct Graph(pub(crate) Vec<Box<[Edge]>>);
 

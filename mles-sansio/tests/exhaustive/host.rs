@@ -17,7 +17,7 @@ use mles_sansio::{
 };
 use siphasher::sip128::{Hasher128, SipHasher13};
 
-use crate::bounds::{Bounds, LOST_WRITES_MAX, Lost, Restart};
+use crate::bounds::{Bounds, LOST_WRITES_MAX, Lost, Restart, Timeout};
 use crate::checks::{Checked, require};
 use crate::member::{MESSAGE, Member};
 use crate::network::{End, NODES_MAX, Packet};
@@ -47,7 +47,9 @@ pub(crate) enum Local {
     Written(End),
     Timeout,
     Wait { is_quiet: bool },
+    Expire(Timeout),
     Join,
+    MarkLate,
     Send,
     Delete { message: u8 },
     Restart { lost: Lost },
@@ -239,7 +241,12 @@ impl Host {
                     self.runtime.repair_inputs = 0;
                 }
             }
+            Local::Expire(timeout) => {
+                self.runtime.now.mono = self.runtime.now.mono + timeout.length();
+                self.queue(Event::Timeout);
+            }
             Local::Join => self.join(),
+            Local::MarkLate => self.runtime.member.get_or_insert_default().is_late = true,
             Local::Send => self.queue(Event::Frame {
                 conn: MEMBER,
                 frame: MESSAGE.into(),
@@ -408,7 +415,19 @@ impl Host {
             }
             Output::Notice(Notice::Violated { violation, .. }) => {
                 let is_normal = matches!(violation, Violation::PeerLoop | Violation::LinkReplaced);
-                require(is_normal, "F1.4: a node reports a protocol error")?;
+                let is_timeout = matches!(
+                    violation,
+                    Violation::HeaderTimeout | Violation::TurnTimeout | Violation::NoAnswer
+                );
+                let may_time_out = self
+                    .bounds
+                    .events
+                    .timeout
+                    .is_some_and(Timeout::closes_connections);
+                require(
+                    is_normal || is_timeout && may_time_out,
+                    "F1.4: a node reports a protocol error",
+                )?;
             }
             Output::History(history::Output::Deleted(_) | history::Output::Hole { .. })
             | Output::Resume { .. }

@@ -24,7 +24,7 @@ mod trace;
 mod trees;
 
 use bounds::Networks::{self, All, Backbones, One, Three, ThreeConnected};
-use bounds::{Bounds, Restart};
+use bounds::{Bounds, Restart, Timeout};
 use search::explore;
 
 /// The wall clock at the start, in microseconds.
@@ -38,6 +38,8 @@ const CHAIN: Networks = One(&[&[], &[0], &[1]]);
 const RING: Networks = One(&[&[1], &[2], &[0]]);
 /// Nodes 1 and 2 dial each other, and have to merge with node 0.
 const MERGE: Networks = One(&[&[], &[2], &[1, 0]]);
+/// Node 1 moves from node 0 to the database (G2.4), so the path of node 2 changes but not its root.
+const SHORTCUT: Networks = One(&[&[FIRST], &[0, FIRST], &[1]]);
 
 /// A module with one test for each search.
 macro_rules! searches {
@@ -71,6 +73,13 @@ searches! {
     merge: Bounds::of(MERGE).early_timers(5),
     two_nodes_one_database: Bounds::of(Backbones { nodes: 2, databases: 1 }).cut().early_timers(1),
     two_nodes_two_databases: Bounds::of(Backbones { nodes: 2, databases: 2 }).early_timers(2),
+    shortcut: Bounds::of(SHORTCUT).early_timers(1),
+    merge_timeout: Bounds::of(MERGE).timeout(Timeout::Answer).early_timers(1),
+    ring_silence: Bounds::of(RING).timeout(Timeout::Silence),
+    pair_silence: Bounds::of(PAIR).messages(2).timeout(Timeout::Silence),
+    pair_joins: Bounds::of(PAIR).messages(2).joins(2).timeout(Timeout::History),
+    chain_joins: Bounds::of(CHAIN).messages(1).joins(2),
+    archives_one_member: archives().messages(1).joins(1).restart(Restart::Damage),
     pair_cut: Bounds::of(PAIR).messages(3).cut(),
     pair_slow_writes: Bounds::of(PAIR).messages(3).cut().slow_writes(),
     pair_restart: Bounds::of(PAIR).messages(2).restart(Restart::WithStore).deletion(),
@@ -95,6 +104,9 @@ searches! {
     pair_restart: Bounds::of(PAIR).messages(3).window(2).cut().restart(Restart::WithStore).deletion(),
     chain_cut: Bounds::of(CHAIN).messages(3).cut().deletion(),
     chain_restart: Bounds::of(CHAIN).messages(2).cut().restart(Restart::WithoutStore),
+    three_nodes_timeout: Bounds::of(Three).timeout(Timeout::Answer).early_timers(0),
+    chain_joins: Bounds::of(CHAIN).messages(2).joins(2).timeout(Timeout::History),
+    merge_joins: Bounds::of(MERGE).messages(1).joins(2).early_timers(0),
     connected_cut: Bounds::of(ThreeConnected).messages(2).cut().early_timers(0),
     connected_restart: Bounds::of(ThreeConnected).messages(2).restart(Restart::WithoutStore).early_timers(0),
     archives_deletion: archives().messages(2).restart(Restart::Crash).deletion(),

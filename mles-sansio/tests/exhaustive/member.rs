@@ -17,13 +17,15 @@ const LIVE: &str = "live";
 pub(crate) struct Member {
     pub(crate) sent: Vec<Record>,
     pub(crate) received: BTreeSet<EntryId>,
+    /// Whether a message was sent before the member's replay. A first replay reports no gap (V2.2).
+    pub(crate) is_late: bool,
     pub(crate) knows_of_gap: bool,
     pub(crate) knows_of_deletion: bool,
     /// The highest number of each server, with its time.
     position: BTreeMap<u64, (u64, u64)>,
     /// The highest number of each server in this session.
     in_session: BTreeMap<u64, u64>,
-    is_live: bool,
+    pub(crate) is_live: bool,
 }
 
 impl Member {

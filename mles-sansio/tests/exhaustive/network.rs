@@ -5,7 +5,7 @@ use std::fmt;
 use mles_sansio::{ConnId, Ending, Frame};
 
 use crate::FIRST;
-use crate::bounds::{Bounds, Events, Lists, Lost};
+use crate::bounds::{Bounds, Events, Lists, Lost, Timeout};
 use crate::cache::Cache;
 use crate::checks::Checked;
 use crate::host::{Cause, Effect, Host, Local};
@@ -95,6 +95,13 @@ pub(crate) enum Step {
     },
     /// Time passes until repair continues.
     Wait,
+    Expire {
+        host: u8,
+        timeout: Timeout,
+    },
+    Join {
+        host: u8,
+    },
     Send {
         host: u8,
     },
@@ -116,6 +123,7 @@ impl Step {
 
     pub(crate) fn is_failure(self) -> bool {
         matches!(self, Self::Cut(_) | Self::Restart { .. })
+            || matches!(self, Self::Expire { timeout, .. } if timeout.closes_connections())
     }
 }
 
@@ -144,7 +152,7 @@ impl Network<'_> {
         for (index, peers) in self.lists.iter().enumerate() {
             state.hosts[index] = self.cache.number(Host::new(self.bounds, index, peers)?);
         }
-        if self.bounds.has_members() {
+        if self.bounds.starts_settled() {
             for host in [0, self.lists.len() as u8 - 1] {
                 self.settle(&mut state)?;
                 self.tell(&mut state, host, Local::Join)?;
@@ -205,6 +213,10 @@ impl Network<'_> {
             if events.messages > 0 && local.runtime.member.is_some() {
                 steps.push(Step::Send { host });
             }
+            if events.joins > 0 && local.runtime.member.is_none() {
+                steps.push(Step::Join { host });
+            }
+            steps.extend(events.timeout.map(|timeout| Step::Expire { host, timeout }));
             if events.deletion {
                 steps.extend(
                     (0..local.messages().len() as u8).map(|message| Step::Delete { host, message }),
@@ -245,8 +257,26 @@ impl Network<'_> {
                     },
                 )
             }),
+            Step::Expire { host, timeout } => {
+                state.events.timeout = None;
+                self.tell(state, host, Local::Expire(timeout))
+            }
+            Step::Join { host } => {
+                state.events.joins -= 1;
+                if state.events.messages < self.bounds.events.messages {
+                    self.tell(state, host, Local::MarkLate)?;
+                }
+                self.tell(state, host, Local::Join)
+            }
             Step::Send { host } => {
                 state.events.messages -= 1;
+                for other in 0..self.lists.len() as u8 {
+                    let member = self.host(state, other).runtime.member.as_ref();
+                    if !self.bounds.starts_settled() && member.is_some_and(|member| !member.is_live)
+                    {
+                        self.tell(state, other, Local::MarkLate)?;
+                    }
+                }
                 self.tell(state, host, Local::Send)
             }
             Step::Delete { host, message } => {
@@ -267,10 +297,14 @@ impl Network<'_> {
         }
     }
 
-    /// The number of cuts and restarts so far.
+    /// The number of cuts, restarts and timeouts of connections so far.
     pub(crate) fn failures(&self, state: &State) -> u8 {
         let (all, left) = (self.bounds.events, state.events);
-        u8::from(all.cut != left.cut) + u8::from(all.restart != left.restart)
+        let has_timed_out =
+            left.timeout.is_none() && all.timeout.is_some_and(Timeout::closes_connections);
+        u8::from(has_timed_out)
+            + u8::from(all.cut != left.cut)
+            + u8::from(all.restart != left.restart)
     }
 
     /// Drops the packets in transit. Each end notices the loss at some later time.

@@ -4,17 +4,21 @@ use std::time::Duration;
 
 use mles_sansio::{Config, Key, NodeId, Seed};
 
-use crate::bounds::Bounds;
+use crate::bounds::{Bounds, Timeout};
 use crate::network::NODES_MAX;
 
 const NEVER: Duration = Duration::from_secs(100 * 24 * 60 * 60);
 
-/// A dial is due at once, so that the search can try it at any point. Nothing times out.
+/// A dial is due at once, so that the search can try it at any point.
 pub(crate) fn config(bounds: &Bounds) -> Config {
+    let limit = |timeout: Timeout| match bounds.events.timeout {
+        Some(_) => timeout.length(),
+        None => NEVER,
+    };
     let mut config = Config {
         history_limit: bounds.window,
         store_history: true,
-        header_timeout: NEVER,
+        header_timeout: limit(Timeout::Answer),
         ping_interval: NEVER,
         ..Config::default()
     };
@@ -25,9 +29,10 @@ pub(crate) fn config(bounds: &Bounds) -> Config {
         probe_after_min: Duration::ZERO,
         probe_after_max: Duration::ZERO,
         probe_rest: Duration::ZERO,
-        handshake_timeout: NEVER,
-        ping_interval: NEVER,
-        history_wait: NEVER,
+        handshake_timeout: limit(Timeout::Answer),
+        turn_timeout: limit(Timeout::Answer),
+        ping_interval: limit(Timeout::Silence) / 4,
+        history_wait: limit(Timeout::History),
         ..config.peering
     };
     config

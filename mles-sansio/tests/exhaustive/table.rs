@@ -1,6 +1,6 @@
 //! A search prints its row of the table in `README.md`. `table.sh` collects the rows.
 
-use crate::bounds::{Bounds, Networks, Restart};
+use crate::bounds::{Bounds, Networks, Restart, Timeout};
 
 pub(crate) fn row(name: &str, bounds: &Bounds, states: usize) -> String {
     let events = bounds.events;
@@ -25,7 +25,11 @@ pub(crate) fn row(name: &str, bounds: &Bounds, states: usize) -> String {
         &format!("{}, window {}", events.messages, bounds.window),
     )]);
     let others = list(&[
+        (events.joins > 0, &format!("joins ≤ {}", events.joins)),
         (events.cut, "cut"),
+        (events.timeout == Some(Timeout::History), "history timeout"),
+        (events.timeout == Some(Timeout::Answer), "answer timeout"),
+        (events.timeout == Some(Timeout::Silence), "silence"),
         (events.restart == Some(Restart::WithoutStore), "restart"),
         (
             events.restart == Some(Restart::WithStore),

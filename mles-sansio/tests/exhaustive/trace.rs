@@ -38,6 +38,8 @@ impl Network<'_> {
             Step::Written(end) => format!("n{} has written its batch on {end}", end.host),
             Step::Dial { host } => format!("n{host} dials"),
             Step::Wait => "time passes".into(),
+            Step::Expire { host, timeout } => format!("{:?} pass at n{host}", timeout.length()),
+            Step::Join { host } => format!("a member joins at n{host}"),
             Step::Send { host } => format!("the member at n{host} sends a message"),
             Step::Delete { host, message } => {
                 format!(

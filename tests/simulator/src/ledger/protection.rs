@@ -26,12 +26,16 @@ impl Ledger<'_> {
         copies: &[Archive],
         now: Time,
     ) -> Result<(), Violation> {
+        // By the time of the audit, the copy must have recovered.
+        let has_suffered = |faults: &[Action]| {
+            self.audit_at.is_none()
+                && self
+                    .steps
+                    .iter()
+                    .any(|step| step.target == claim.copy && faults.contains(&step.action))
+        };
         // No server can report damage before it has noticed it, and has told its peer.
-        let is_damaged = self.audit_at.is_none()
-            && self.steps.iter().any(|step| {
-                step.target == claim.copy
-                    && matches!(step.action, Action::Damage | Action::DamagePayload)
-            });
+        let is_damaged = has_suffered(&[Action::Damage, Action::DamagePayload]);
         for (channel, (original, copy)) in originals.iter().zip(copies).enumerate() {
             let name = CHANNELS[channel];
             let claimed = self.claimed_rows(claim, channel, original);
@@ -42,7 +46,11 @@ impl Ledger<'_> {
             let is_excluded = claim.lacking.iter().any(|lacking| lacking == name);
             let is_full_replica =
                 self.setup.servers[claim.copy].is_replica && !has_small_replica(self.setup.seed);
-            if is_excluded && is_full_replica && !keeps_less {
+            if is_excluded
+                && is_full_replica
+                && !keeps_less
+                && !has_suffered(&[Action::LowSpace, Action::FullDisk])
+            {
                 return Err(Violation::new(
                     "a replica reports no lack without a cause",
                     format!("Server {} is said to lack {name}.", claim.copy),

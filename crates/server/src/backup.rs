@@ -15,8 +15,7 @@ use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
 
-#[cfg(feature = "history")]
-mod bundle;
+pub(crate) mod bundle;
 #[cfg(feature = "history")]
 pub(crate) mod daily;
 #[cfg(feature = "history")]
@@ -34,6 +33,6 @@ pub(crate) fn restore_journal(config_file: &Path) -> PathBuf {
 }
 
 /// Adds a path to an error.
-fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {
+pub(crate) fn at<E: Display>(path: &Path) -> impl Fn(E) -> String {
     move |error| format!("'{}': {error}", path.display())
 }

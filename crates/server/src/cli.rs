@@ -22,6 +22,7 @@ mod kick;
 mod messages;
 mod publish;
 mod released;
+mod replica;
 mod restart;
 mod restore;
 mod revoke;
@@ -48,6 +49,7 @@ const COMMANDS: &[Row] = &[
     row::<secret::Options>("secret", Run(secret::run)),
     row::<backup::Options>("backup", Run(backup::run)),
     row::<restore::Options>("restore", Run(restore::run)).listed_with("backup"),
+    row::<replica::Options>("replica", Run(replica::run)).listed_with("backup"),
     row::<history::History>("history", History).listed_with("backup"),
     row::<status::Status>("status", Control(status::load)),
     row::<who::Who>("who", Control(who::load)).listed_with("status"),
@@ -117,7 +119,6 @@ impl From<String> for Failure {
     }
 }
 
-#[cfg(not(feature = "history"))]
 fn needs_history(_: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
     let why = "this command needs SQLite, which this program was built without: copy the server's files instead";
     Err(why.to_owned().into())

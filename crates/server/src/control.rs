@@ -55,7 +55,7 @@ pub use rows::{ChannelRow, ClientRow, MessageRow};
 pub(crate) use service::ControlService;
 pub use status::{
     ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, HistoryStatus,
-    KeyStatus, PeerStatus, Problem, PushStatus, Status,
+    KeyStatus, PeerStatus, Problem, PushStatus, SettingsCopyStatus, Status,
 };
 
 #[cfg(test)]

@@ -22,6 +22,7 @@
 //! | [`tls`] | certificates from files, and self-signed ones |
 //! | [`acme`] | certificates from a certificate authority |
 //! | [`peers`] | connections to other servers |
+//! | `invited` | replicas that also copy the settings and keys |
 //! | [`backbone`] | a database that several servers share |
 //! | [`observe`] | metrics |
 //! | [`control`] | the socket for the operator's commands |
@@ -45,6 +46,7 @@ pub mod history;
 mod inbox;
 #[doc(hidden)]
 pub mod internal;
+mod invited;
 pub mod keys;
 mod memory;
 pub mod observe;

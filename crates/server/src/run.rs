@@ -22,11 +22,14 @@ use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::remote::wire::Signer;
 use crate::inbox::Inbox;
+use crate::invited::follower::Access;
+use crate::invited::{Follower, Replicas};
 use crate::keys::KeysWatch;
 use crate::memory;
 use crate::observe::metrics::Meter;
 use crate::peers::dialer::Dialer;
 use crate::program::handover;
+use crate::program::periodic::Trigger;
 use crate::program::restart::Restarter;
 use crate::program::services::{Services, Watchers};
 use crate::program::signals::{self, Reactions, Signals, receive_signals};
@@ -101,7 +104,11 @@ impl Server {
             return Err("a restore was interrupted: run mles restore again".to_owned());
         }
         settings.archive.create_directory()?;
-        let (ready, keys) = Startup::prepare(settings.config.clone())?;
+        let mut config = settings.config.clone();
+        if settings.invitation.is_some() {
+            Access::apply_peer_key(&mut config);
+        }
+        let (ready, keys) = Startup::prepare(config)?;
         for warning in settings.rule_warnings() {
             tracing::warn!("{warning}");
         }
@@ -196,6 +203,7 @@ impl Server {
                 "--backup needs the program mles or mles-std: remove the setting".to_owned(),
             );
         }
+        let follower = prepare_replication(&settings, &ready, is_program)?;
         if !is_released {
             enable_features(&mut ready.node, &settings, keys.as_mut());
         }
@@ -213,9 +221,17 @@ impl Server {
             channels.senders = http_senders.clone();
             channels.ntfy = settings.ntfy.then(|| ready.node.config().clone());
             channels.signer = ready.node.config().peering.key.as_ref().map(Signer::new);
+            channels.replicas = ready.meter.invited.get().cloned();
             web.channels.get_or_init(|| channels);
         }
-        let banner = ready.banner_with((!is_released).then_some(&settings.archive));
+        let mut banner = ready.banner_with((!is_released).then_some(&settings.archive));
+        if let Some(follower) = &follower {
+            banner = format!(
+                "{}{}\n",
+                follower.banner(),
+                banner.lines().last().unwrap_or_default()
+            );
+        }
         let addresses = ready.bound.addresses.clone();
         let warm_up = if is_released { Duration::ZERO } else { WARM_UP };
         let acceptor = |(listener, is_plain): (_, bool)| {
@@ -269,6 +285,7 @@ impl Server {
                 settings,
                 addresses,
                 restarter: restarter.clone(),
+                follower: follower.clone(),
             };
             stop.set_control(ControlService::start(
                 path,
@@ -282,11 +299,15 @@ impl Server {
             let reactions = Reactions {
                 stop: Box::new(move || stop.begin()),
                 stop_timeout,
-                restarter,
+                restarter: restarter.clone(),
             };
             signals::start(signals, watchers.clone(), &meter, reactions)?;
             startup::announce_ready(&banner)?;
         }
+        let following = follower
+            .zip(restarter)
+            .map(|(follower, restarter)| follower.start(restarter))
+            .transpose()?;
         let dialer = Dialer {
             backbone: Backbone::of(&ready.config, ready.node.config()),
             peers,
@@ -306,10 +327,36 @@ impl Server {
             stop,
             download_time: (!is_released).then_some(stop_timeout),
             _watchers: watchers,
+            _following: following,
             _closing: closing,
         };
         Ok((running, acceptors))
     }
+}
+
+/// Prepares a main server for its invited replicas, or returns the follower of such a replica.
+fn prepare_replication(
+    settings: &Settings,
+    ready: &Startup,
+    is_program: bool,
+) -> Result<Option<Arc<Follower>>, String> {
+    if cfg!(not(feature = "history"))
+        || settings.replicas.is_none() && settings.invitation.is_none()
+    {
+        return Ok(None);
+    }
+    if !is_program || startup::LOADED.get().is_none() {
+        return Err("--replicas and --replica-invitation need the program mles or mles-std: remove the setting".to_owned());
+    }
+    if let Some(list) = &settings.replicas {
+        let replicas = Replicas::new(list, settings, ready)?;
+        ready.meter.invited.get_or_init(|| replicas);
+    }
+    settings
+        .invitation
+        .as_ref()
+        .map(|file| Follower::new(file, ready))
+        .transpose()
 }
 
 /// The runtime's clock starts later. Without sessions, these steps need no action.
@@ -324,6 +371,12 @@ fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysW
     ];
     let keys = keys.filter(|_| settings.private_channels > 0);
     let rules = keys.map(|it| it.allow_private_channels(settings.private_channels));
+    // An invited replica has an empty set of rules, which admits nobody.
+    let rules = settings
+        .invitation
+        .as_ref()
+        .map(|_| Arc::default())
+        .or(rules);
     let alarms = settings
         .expectations
         .clone()
@@ -356,6 +409,7 @@ pub struct Running {
     download_time: Option<Duration>,
     /// The threads that watch files end when this is dropped.
     _watchers: Watchers,
+    _following: Option<Trigger>,
     _closing: CloseOnDrop,
 }
 

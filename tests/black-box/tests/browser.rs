@@ -22,6 +22,7 @@ mod private;
 mod proxy;
 mod reading;
 mod released;
+mod replica;
 mod replies;
 mod storage_reports;
 mod user;
@@ -29,7 +30,7 @@ mod user;
 use self::{
     alerts::*, archive::*, channels::*, conversation::*, dashboard::*, deletion::*, device_copy::*,
     devices::*, images::*, invitations::*, joining::*, key_changes::*, media::*, offline_start::*,
-    outages::*, phone::*, pictures::*, private::*, reading::*, released::*, replies::*,
+    outages::*, phone::*, pictures::*, private::*, reading::*, released::*, replica::*, replies::*,
     storage_reports::*,
 };
 
@@ -49,6 +50,8 @@ black_box::suite! {
     a_frozen_tab_is_notified_by_the_server,
     leaving_offline_ends_only_that_subscription,
     the_dashboard_plots_readings,
+    a_new_machine_is_restored_from_the_replica,
+    the_replica_takes_over_the_address,
     a_photo,
     a_screenshot,
     a_film,

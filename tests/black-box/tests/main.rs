@@ -28,6 +28,7 @@ mod hostile;
 mod hostile_peer;
 mod hosting;
 mod http;
+mod invited;
 mod keys;
 mod load;
 mod many_sessions;

@@ -1,5 +1,6 @@
 """The recipes of docs/scaling.md that connect two servers."""
 
+import json
 from pathlib import Path
 
 import mles
@@ -13,13 +14,16 @@ from machine import (
     configure,
     curl,
     install_certificate,
+    invite,
     issue_certificate,
     replace,
+    require_keys,
     shell,
 )
 from servers import PATIENCE, Process
 
 PAGE = "scaling.md"
+CURRENT = "spare has the current settings"
 
 
 class TwoServers(Machine):
@@ -42,6 +46,32 @@ class TwoServers(Machine):
         with mles.connect("wss://b.example.org", channel="room") as client:
             curl("-d", "hello", "https://a.example.org/mles/room")
             self.assertEqual(client.receive(PATIENCE).data, "hello")
+
+    def test_the_service_invites_a_replica(self) -> None:
+        add, set_up = blocks(PAGE, "Add a replica")
+        require_keys("192.0.2.1")
+        shell(f"{add.strip()} > invitation")
+        shell(replace(set_up.strip(), "sudo ", "") + " --config spare/mles.toml < invitation")
+        self.start("mles --config spare/mles.toml --port 8078")
+        shell(f"until (mles status --port 8077 || true) | grep '{CURRENT}'; do sleep 0.1; done")
+        shell("sudo mles replica remove spare")
+
+    def test_the_service_is_a_replica_and_takes_over(self) -> None:
+        _, set_up = blocks(PAGE, "Add a replica")
+        backup, restore = blocks("operations.md", "Recover from a replica")
+        issue_certificate("example.org")
+        append("main.toml", 'tls-cert = "chain.pem"\ntls-key = "private.pem"')
+        _, key = invite("mles setup example.org --name Alice --config main.toml")
+        self.start("mles --config main.toml").expect("listens on")
+        curl("-d", "holiday", f"https://example.org/mles/family?key={key}")
+        shell("mles replica add spare --config main.toml > invitation")
+        shell(f"{set_up.strip()} < invitation && sudo mles restart --port 8077")
+        shell(f"until (mles status --port 443 || true) | grep '{CURRENT}'; do sleep 0.1; done")
+        shell("until mles messages --port 8077 --channel family | grep holiday; do sleep 0.1; done")
+        main = json.loads(shell("mles status --json --port 443 || true"))["pid"]
+        shell(f"kill -9 {main} && rm -r main.toml keys history.db* .local")
+        shell(backup + restore)
+        self.assertIn("holiday", curl(f"https://example.org/mles/family/messages?before=now&key={key}"))
 
     def test_a_load_balancer_moves_a_client_to_the_remaining_server(self) -> None:
         create_user, restrict_settings, backbone = blocks(PAGE, "Shared database")

@@ -58,6 +58,15 @@ fn lines(status: &Status) -> Vec<String> {
             .iter()
             .for_each(|peer| add("Comparison", comparison(peer)));
     }
+    for copy in &status.settings_copies {
+        let state = match &*copy.state {
+            "current" => "has the current settings and keys",
+            "push_pending" => "has the current settings and keys, but not the latest push data",
+            "missing" => "has no copy of the settings and keys",
+            _ => "may not have the current settings and keys",
+        };
+        add("Settings", format!("the replica {} {state}", copy.replica));
+    }
     if let Some(state) = &status.backup {
         add("Backup", backup(state));
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use mles_common::io::text;
 use serde::de::IgnoredAny;
@@ -13,36 +13,38 @@ use super::at;
 use crate::config::inventory::Inventory;
 use crate::config::kind::Kind;
 use crate::config::settings;
+use crate::invited::receipts;
 use crate::keys::KeyList;
 
 pub(super) const SETTINGS: &str = "settings/";
 pub(super) const CONFIG: &str = "settings/mles.toml";
-pub(super) const DATA: &str = "data/";
+pub(crate) const DATA: &str = "data/";
 
-const DATA_FILES: [&str; 6] = [
+const DATA_FILES: [&str; 7] = [
     "local.pem",
     "local-before.pem",
     "named.pem",
     "named-before.pem",
     "push.key",
     "push.json",
+    receipts::FILE,
 ];
 
 /// The server reads no larger file.
 const FILE_MAX: u64 = 128 << 20;
 
 #[derive(Default)]
-pub(super) struct Bundle {
+pub(crate) struct Bundle {
     /// By their paths in a backup.
-    pub(super) files: BTreeMap<String, Vec<u8>>,
+    pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files of each setting.
-    pub(super) named: BTreeMap<String, Vec<Named>>,
+    pub(crate) named: BTreeMap<String, Vec<Named>>,
     /// One line for each file that is unreadable or invalid.
-    pub(super) damage: Vec<String>,
+    pub(crate) damage: Vec<String>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Named {
+pub(crate) struct Named {
     /// In the folder [`SETTINGS`].
     pub(super) name: String,
     /// Where the file was, unless that was beside the configuration file.
@@ -50,7 +52,7 @@ pub(super) struct Named {
 }
 
 impl Bundle {
-    pub(super) fn collect(inventory: &Inventory) -> Self {
+    pub(crate) fn collect(inventory: &Inventory) -> Self {
         let mut bundle = Self::default();
         let mut text = inventory.settings.clone();
         let home = inventory.config_file.as_deref().and_then(Path::parent);
@@ -83,6 +85,10 @@ impl Bundle {
             bundle.add_data("acme", &cache, 2);
         }
         bundle
+    }
+
+    pub(crate) fn size(&self) -> usize {
+        self.files.values().map(Vec::len).sum()
     }
 
     /// The setting stays even if its file is unreadable. Otherwise a lost key file would open the restored server.
@@ -171,6 +177,14 @@ pub(super) fn names_content(key: &str) -> bool {
             .any(|setting| setting.key == key && matches!(setting.kind, Kind::File(_)))
 }
 
+/// Whether this path leads to a file inside a backup.
+pub(crate) fn stays_inside(name: &str) -> bool {
+    !name.contains("//")
+        && Path::new(name)
+            .components()
+            .all(|part| matches!(part, Component::Normal(_)))
+}
+
 pub(super) fn is_portable(name: &str) -> bool {
     !name.is_empty()
         && !name.ends_with('.')
@@ -186,7 +200,7 @@ pub(super) fn parse_keys(content: &[u8]) -> Result<KeyList, String> {
 }
 
 /// Refuses pipes and devices, which could block.
-pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
+pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
     let found = path.metadata()?;
     if !found.is_file() || found.len() > FILE_MAX {
         return Err(io::Error::other(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use jiff::Timestamp;
@@ -58,14 +58,8 @@ impl Manifest {
             ));
         }
         let manifest = Self::deserialize(fields).map_err(at(&path))?;
-        let stays_inside = |name: &String| {
-            !name.contains("//")
-                && Path::new(name)
-                    .components()
-                    .all(|part| matches!(part, Component::Normal(_)))
-        };
         let mut named = manifest.named.values().flatten();
-        if !manifest.files.keys().all(stays_inside)
+        if !manifest.files.keys().all(|name| bundle::stays_inside(name))
             || !named.all(|file| bundle::is_portable(&file.name))
         {
             return Err(at(&path)("it names a file outside the backup"));

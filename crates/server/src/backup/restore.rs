@@ -19,6 +19,8 @@ use crate::history::contents::snapshot::{Snapshot, create_private_folder};
 use crate::history::contents::{redelete, revive};
 use crate::history::location::{self, folder_of};
 use crate::history::progress::{OnProgress, Progress};
+use crate::invited::follower::Access;
+use crate::invited::{copy, receipts};
 use settings::Plan;
 use source::Source;
 use swap::{Swap, parent};
@@ -225,11 +227,28 @@ impl Restore<'_> {
                 ));
             }
         }
+        self.end_replication(swap, report);
         for (name, content) in files {
             self.stage_file(&self.config_file.with_file_name(name), content, swap)?;
         }
         self.stage_file(self.config_file, text.0.as_bytes(), swap)?;
         Ok(Retentions::clone(&restored.archive.retentions))
+    }
+
+    /// An invited replica becomes the main server. A main server forgets the copies that it has sent since the backup,
+    /// so that it does not overwrite them.
+    fn end_replication(&self, swap: &mut Swap, report: &mut Report) {
+        swap.set_aside(self.data_directory.join(receipts::FILE));
+        if let Some(history_file) = self.current.history_of_invited_replica() {
+            let invitation = self.current.path("replica-invitation").cloned();
+            for file in invitation
+                .into_iter()
+                .chain([copy::path(history_file), Access::path(history_file)])
+            {
+                swap.set_aside(file);
+            }
+            report.notes.push("This replica is now the main server, so point the main server's address to this machine.".to_owned());
+        }
     }
 
     fn stage_file(&self, path: &Path, content: &[u8], swap: &mut Swap) -> Result<(), String> {

@@ -81,7 +81,7 @@ impl Destination {
             files,
             named,
             damage,
-        } = Bundle::collect(inventory);
+        } = small_files(inventory);
         let mut manifest = Manifest {
             format: FORMAT,
             time: now.as_second(),
@@ -213,6 +213,19 @@ impl Destination {
         };
         data.iter().any(|path| disk(path) == disk(&self.directory))
     }
+}
+
+/// An invited replica saves those of its main server.
+fn small_files(inventory: &Inventory) -> Bundle {
+    let Some(history_file) = inventory.history_of_invited_replica() else {
+        return Bundle::collect(inventory);
+    };
+    crate::invited::copy::read(history_file).unwrap_or_else(|why| Bundle {
+        damage: vec![format!(
+            "this replica has no copy of its main server's settings and keys: {why}"
+        )],
+        ..Bundle::default()
+    })
 }
 
 fn disk(path: &Path) -> Option<u64> {

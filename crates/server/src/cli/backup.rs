@@ -20,6 +20,8 @@ pub(super) use execute::run;
 /// running. Only you can read the folder, and any tool can copy it. Unchanged photos are hard links
 /// to those of the previous backup, but nothing is shared with the server's own files.
 ///
+/// On an invited replica, the command makes a backup of the main server.
+///
 /// For a daily backup, add the setting backup to the server. To use a backup, run mles restore.
 ///
 /// The exit status is 1 if no backup was made. It is 3 if the backup lacks something that is

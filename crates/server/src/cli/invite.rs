@@ -287,7 +287,7 @@ fn end(text: &str, now: Timestamp) -> Result<u64, &'static str> {
 const TOO_FAR: &str = "that is after the year 9999: omit --until for a key that never expires";
 
 /// The address of the page, as others reach it.
-fn public_page(settings: &Settings) -> Result<String, String> {
+pub(super) fn public_page(settings: &Settings) -> Result<String, String> {
     settings
         .public_url
         .clone()

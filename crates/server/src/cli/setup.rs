@@ -12,14 +12,16 @@ use super::shared::{arguments, key_file, key_file_location};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
+use crate::invited::invitation;
 use crate::keys::{self, KeyList, parse_who};
 use crate::program::banner::shell_word;
 use crate::tls::self_signed::data_directory;
 
 mod address;
-mod draft;
+pub(super) mod draft;
 pub(super) mod installation;
 mod local_address;
+mod replica;
 mod write;
 
 use draft::Draft;
@@ -50,7 +52,7 @@ pub(super) struct Options {
         short = 'u',
         long,
         value_name = "NAME",
-        required_unless_present = "change_address"
+        required_unless_present_any = ["change_address", "replica"]
     )]
     name: Option<String>,
 
@@ -58,6 +60,11 @@ pub(super) struct Options {
     /// links with the new address. Without --name, the first moderator's link is printed.
     #[arg(long, verbatim_doc_comment)]
     change_address: bool,
+
+    /// Set up a replica of another server instead. Paste the invitation from mles replica add when
+    /// the command asks for it, or give it on stdin. The other server must be running.
+    #[arg(long, verbatim_doc_comment, conflicts_with_all = ["domain", "name", "change_address", "channel"])]
+    replica: bool,
 
     /// Channel that your link opens.
     #[arg(short, long, value_name = "NAME", default_value = "family")]
@@ -89,11 +96,28 @@ pub struct SetupCommand {
 }
 
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    if args
+        .as_slice()
+        .iter()
+        .any(|word| word.to_string_lossy().contains(invitation::PREFIX))
+    {
+        return Err(error("other users can see arguments: run mles setup --replica, and then paste the invitation").into());
+    }
+    let given: Options = arguments::parse(args.clone())?;
+    if given.replica {
+        if cfg!(not(feature = "history")) {
+            return super::needs_history(args, env);
+        }
+        return replica::run(&config_path(given.config, env)?, env);
+    }
     Ok(write::run(&load(args, env)?)?)
 }
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> {
     let given: Options = arguments::parse(args)?;
+    if given.replica {
+        return Err(error("--replica needs the program mles or mles-std"));
+    }
     let path = config_path(given.config, env)?;
     let installation = Installation::of(&path, env);
     let mut draft = Draft::read(&path, env)?;

@@ -40,6 +40,13 @@ impl Inventory {
         Ok(super::Settings::read(arguments(file), env)?.0.inventory)
     }
 
+    /// `None` for any other server.
+    #[cfg(feature = "history")]
+    pub(crate) fn history_of_invited_replica(&self) -> Option<&PathBuf> {
+        self.path("replica-invitation")
+            .and(self.history_file.as_ref())
+    }
+
     pub(crate) fn path(&self, key: &str) -> Option<&PathBuf> {
         self.paths.get(key)?.first()
     }

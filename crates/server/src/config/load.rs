@@ -17,13 +17,15 @@ use super::{cli, listen, report};
 use crate::keys::rate;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 14] = [
+pub(super) const NOT_IN_CONFIG: [&str; 16] = [
     "backup",
     "memory",
     "public-url",
     "keep",
     "keep-bytes",
     "replica",
+    "replicas",
+    "replica-invitation",
     "archive-server",
     "control",
     "send-rate",
@@ -73,6 +75,7 @@ impl Settings {
                         the feature history";
             check.lacks("keep", what);
             check.lacks("backup", what);
+            check.lacks("replicas", what);
         }
         settings.accept(check, only_checks, look)
     }
@@ -149,8 +152,11 @@ impl Settings {
         };
         check.ports(&config);
         let file = check.path("config");
+        let archive = check.archive(&mut config, env);
         let settings = Settings {
-            archive: check.archive(&mut config, env),
+            replicas: check.replicas(&config),
+            invitation: check.replica_invitation(&config, &archive),
+            archive,
             memory,
             budgets,
             control: check.path("control"),
@@ -166,7 +172,12 @@ impl Settings {
             warnings: check
                 .history_file_warning(&config)
                 .into_iter()
-                .chain(check.lowered_message_warning(&config))
+                // An invited replica adopts the limit of its main server.
+                .chain(
+                    check
+                        .lowered_message_warning(&config)
+                        .filter(|_| check.given("replicas").is_none() || config.peering.dials()),
+                )
                 .chain(budgets.and_then(|budgets| budgets.cramped_warning(&config)))
                 .collect(),
             config,

@@ -17,6 +17,7 @@ use super::settings::CONFIG;
 use super::variables::{unknown_variables, variable_warnings};
 use super::{settings, units};
 use crate::acme::config::AcmeConfig;
+use crate::invited::{self, invitation::Invitation};
 use crate::keys::KeyList;
 use crate::keys::config::KeySource;
 use crate::peers::explain;
@@ -56,6 +57,18 @@ pub(super) fn check(
         }
     }
     let keys = check.read_keys(config, now);
+    check.mistakes.extend(
+        settings
+            .invitation
+            .as_ref()
+            .and_then(|file| Invitation::read(file).err()),
+    );
+    check.warnings.extend(
+        settings
+            .replicas
+            .as_ref()
+            .and_then(|file| invited::list::read(file).err()),
+    );
     check.read_authorities(config.peering.ca.as_ref());
     if let Some(acme) = &config.acme {
         check.read_acme_files(acme);

@@ -56,6 +56,10 @@ pub struct Settings {
     pub(crate) inventory: Inventory,
     /// The directory of the daily backups.
     pub(crate) backup: Option<PathBuf>,
+    /// The list of this server's invited replicas.
+    pub(crate) replicas: Option<NamedFile>,
+    /// Present if this server is an invited replica, which admits no client.
+    pub(crate) invitation: Option<NamedFile>,
     /// The warnings that depend on where a setting comes from.
     pub(crate) warnings: Vec<String>,
 }
@@ -79,6 +83,8 @@ impl From<Config> for Settings {
             file: None,
             inventory: Inventory::default(),
             backup: None,
+            replicas: None,
+            invitation: None,
             warnings: Vec::new(),
         }
     }

@@ -221,6 +221,13 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// Either server can then restore the other one's archive. Requires `keep` and a peer key.
         "replica": Switch, default: "false";
 
+        /// File of the replicas that may copy this server's settings and keys. The command mles replica maintains it.
+        "replicas": File(1), example: &["replicas"];
+
+        /// File with the invitation of this replica, from mles setup. The replica then also copies its peer's
+        /// settings and keys, and admits no client.
+        "replica-invitation": File(1), example: &["replica.invitation"];
+
         /// Read the archive of this server instead of storing one. Use it for servers behind a load balancer, so that
         /// all of them return the same older messages. Both servers need the same `keep` and the same peer key, and
         /// must use the same `backbone`. In a network of peers, the archive server must be the root. Its certificate is

@@ -143,6 +143,16 @@ impl Client {
         self.ask_briefly(&Request::Inventory, "it may be suspended", STATUS_TIMEOUT)
     }
 
+    pub(crate) fn forget_replica(&self, name: &str) -> Result<bool, String> {
+        let name = name.to_owned();
+        self.ask_briefly(&Request::ForgetReplica { name }, REPEAT, TIMEOUT)
+    }
+
+    pub(crate) fn overwrite_replica(&self, name: &str) -> Result<bool, String> {
+        let name = name.to_owned();
+        self.ask_briefly(&Request::OverwriteReplica { name }, REPEAT, TIMEOUT)
+    }
+
     /// The matching clients, in no particular order.
     pub fn clients(&self, filter: &ClientFilter) -> Result<Vec<ClientRow>, String> {
         let filter = filter.clone();

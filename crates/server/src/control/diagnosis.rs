@@ -79,6 +79,7 @@ impl Operator {
         self.check_history(&mut status, &metrics);
         self.check_certificates(&mut status);
         self.check_peers(&mut status, &metrics);
+        self.check_settings_copies(&mut status);
         check_backups(&mut status, &metrics);
         check_push(&mut status, &metrics);
         if let Some(keys) = &metrics.keys {
@@ -283,6 +284,24 @@ impl Operator {
                 address(repair.source)
             );
             status.warn("repair_incomplete", text);
+        }
+    }
+
+    fn check_settings_copies(&self, status: &mut Status) {
+        let mut states = Vec::from_iter(self.follower.as_ref().map(|follower| follower.state()));
+        match self.meter.invited.get().map(|replicas| replicas.states()) {
+            Some(Ok(found)) => states.extend(found),
+            Some(Err(why)) => status.warn(
+                "settings_copy_behind",
+                format!("No replica can copy the settings and keys: {why}."),
+            ),
+            None => {}
+        }
+        for (name, state) in states {
+            status.settings_copies.push(state.status(&name));
+            if let Some((code, text)) = state.problem(&name) {
+                status.warn(code, text);
+            }
         }
     }
 

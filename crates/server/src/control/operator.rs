@@ -46,6 +46,8 @@ pub(crate) struct Operator {
     pub(crate) addresses: Vec<SocketAddr>,
     /// `None` if the server is a part of another program.
     pub(crate) restarter: Option<Arc<Restarter>>,
+    /// Present on an invited replica.
+    pub(crate) follower: Option<Arc<crate::invited::Follower>>,
 }
 
 impl Backend for Arc<Operator> {
@@ -98,6 +100,15 @@ impl Backend for Arc<Operator> {
             ),
             Request::Inventory => {
                 serde_json::to_value(&self.settings.inventory).map_err(|error| error.to_string())
+            }
+            Request::ForgetReplica { .. } => Ok(false.into()),
+            Request::OverwriteReplica { name } => {
+                let replicas = self
+                    .meter
+                    .invited
+                    .get()
+                    .ok_or("this server has no invited replica")?;
+                Ok(replicas.overwrite(&name)?.into())
             }
             Request::Clock => Ok(json!(self.node.inspect(ClockReading::of)?)),
             Request::TrustClock => Ok(json!(self.trust_clock()?)),

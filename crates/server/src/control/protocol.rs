@@ -48,6 +48,10 @@ pub(crate) enum Request {
     TrustClock,
     /// The reply is [`Inventory`](crate::config::inventory::Inventory).
     Inventory,
+    /// Removes a replica from the status. The reply says whether it was known.
+    ForgetReplica { name: String },
+    /// The reply says whether the replica's copy of the settings had a conflict.
+    OverwriteReplica { name: String },
     /// A request of a newer command.
     #[serde(other)]
     Unknown,

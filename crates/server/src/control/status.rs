@@ -35,6 +35,8 @@ pub struct Status {
     pub archive: Option<ArchiveStatus>,
     /// Present unless the server is a part of another program.
     pub backup: Option<BackupStatus>,
+    /// The copies of the settings on this server's invited replicas, or on this replica.
+    pub settings_copies: Vec<SettingsCopyStatus>,
     /// Present if the server has a key file.
     pub keys: Option<KeyStatus>,
     /// The default send rate.
@@ -178,6 +180,17 @@ pub struct BackupStatus {
     pub shares_disk: bool,
     /// The directory of the daily backups.
     pub daily: Option<String>,
+}
+
+/// A part of [`Status`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct SettingsCopyStatus {
+    /// The name of the replica.
+    pub replica: String,
+    /// `current`, `push_pending`, `outdated`, `missing`, `conflict` or `failed`.
+    pub state: String,
 }
 
 /// A warning or an error.

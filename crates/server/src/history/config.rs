@@ -81,6 +81,11 @@ impl ArchiveSettings {
         })
     }
 
+    /// The values of `--keep`.
+    pub(crate) fn rules(&self) -> Vec<String> {
+        self.retentions.iter().map(write_rule).collect()
+    }
+
     /// The lines for `--check-config`.
     pub(crate) fn explain(&self) -> Vec<String> {
         let has_others = self.retentions.iter().len() > 1;

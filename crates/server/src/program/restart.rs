@@ -103,7 +103,7 @@ impl Restarter {
     }
 
     /// Restarts on a thread of its own. The log has the result.
-    pub(super) fn restart_aside(self: &Arc<Self>) {
+    pub(crate) fn restart_aside(self: &Arc<Self>) {
         let restarter = self.clone();
         if let Err(error) = spawn("restart", SERVICE, move || drop(restarter.restart(None))) {
             tracing::warn!("no restart: cannot start a thread: {error}");

@@ -23,6 +23,8 @@ pub struct PeerTrust {
 struct Current {
     /// The last valid content of the file.
     certificates: Vec<CertificateDer<'static>>,
+    /// The fingerprint for which the main server of an invited replica has last vouched.
+    vouched: Option<[u8; 32]>,
     /// The current error of the file, as logged.
     mistake: Option<String>,
     /// The TLS configuration for each [`SystemRoots`], created on demand.
@@ -73,9 +75,20 @@ impl PeerTrust {
         if trusted.is_empty() || roots == SystemRoots::Always {
             trusted.push(Trust::System);
         }
+        trusted.extend(current.vouched.map(Trust::Fingerprint));
         let configs = client_config(&Trust::AnyOf(trusted), TrustHints::PEERS)?;
         current.configs[roots as usize] = Some(configs.clone());
         Ok(configs)
+    }
+
+    pub(crate) fn vouch(&self, fingerprint: [u8; 32]) {
+        let mut current = lock(&self.current);
+        current.vouched = Some(fingerprint);
+        current.configs = Default::default();
+    }
+
+    pub(crate) fn vouched(&self) -> Option<[u8; 32]> {
+        lock(&self.current).vouched
     }
 
     /// The file to read with [`tls::trusted_certificates`] before each dial. It may be on a network file system that

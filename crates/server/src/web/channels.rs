@@ -14,6 +14,7 @@ use crate::history::reading::Replay;
 use crate::history::remote::wire::{self, Signer};
 use crate::history::shared::History;
 use crate::inbox::{Arrival, Inbox, Message};
+use crate::invited;
 use mles_common::client::link::Link;
 use mles_common::io::network::ipv6_bits;
 use mles_connection::admission::{Accepted, refusals};
@@ -49,6 +50,7 @@ mod publishing;
 mod query;
 mod raw_json;
 mod reading;
+mod replica;
 mod responses;
 mod search;
 mod sequence;
@@ -80,6 +82,7 @@ pub(crate) struct Channels {
     pub(crate) ntfy: Option<mles_sansio::Config>,
     /// Checks the requests of servers with `--archive-server`. `None` without a peer key.
     pub(crate) signer: Option<Signer>,
+    pub(crate) replicas: Option<Arc<invited::Replicas>>,
     pub(crate) responses: responses::Budget,
     uploads: Uploads,
     /// In bytes.
@@ -102,6 +105,7 @@ impl Channels {
             senders: Arc::default(),
             ntfy: None,
             signer: None,
+            replicas: None,
             responses: responses::Budget::default(),
             uploads: Uploads::new(config, budget),
             max_message: config.max_message,
@@ -162,6 +166,9 @@ impl Channels {
         }
         if path == wire::PATH && head.method() == "POST" {
             return self.archive(request).map(Reply::Response);
+        }
+        if cfg!(feature = "history") && path == invited::wire::PATH && head.method() == "POST" {
+            return self.replica(request).map(Reply::Response);
         }
         if let Some(list) = feed::list_in(path) {
             return self.feed(request, list, accepted);

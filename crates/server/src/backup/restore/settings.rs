@@ -17,10 +17,11 @@ use crate::config::settings_text::SettingsText;
 use crate::keys::KeyList;
 
 /// The settings whose files decide who may connect, and what the operator calls those files.
-const ACCESS: [(&str, &str); 3] = [
+const ACCESS: [(&str, &str); 4] = [
     ("keys", "key file"),
     ("key-file", "shared key"),
     ("peer-key-file", "peer key"),
+    ("replicas", "list of replicas"),
 ];
 
 /// The new configuration file, and the files to put beside it.
@@ -90,7 +91,7 @@ impl<'a, 'r> Plan<'a, 'r> {
                 .is_some_and(|line| Some(line) != self.text.line(key))
         });
         let changed = Vec::from_iter(changed).join(", ");
-        if !changed.is_empty() {
+        if !changed.is_empty() && current.history_of_invited_replica().is_none() {
             self.report.notes.push(format!(
                 "These settings have changed back to those of the backup: {changed}"
             ));

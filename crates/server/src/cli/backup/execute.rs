@@ -47,7 +47,13 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         )),
         None => say("Saved and verified the backup, without any messages."),
     }
-    if let Some(file) = &inventory.config_file {
+    if let Some(history_file) = inventory.history_of_invited_replica() {
+        if let Some(time) = time_of_copy(history_file) {
+            say(&format!(
+                "This is a backup of the main server. The last change of its settings and keys arrived at {time:.0}."
+            ));
+        }
+    } else if let Some(file) = &inventory.config_file {
         say(&format!(
             "The server's settings come from '{}'.",
             file.display()
@@ -80,6 +86,11 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         say(&format!("error: the backup is incomplete: {damage}"));
     }
     Ok(key_file::status(made.damage.is_empty()))
+}
+
+fn time_of_copy(history_file: &Path) -> Option<jiff::Timestamp> {
+    let copy = crate::invited::copy::path(history_file).metadata().ok()?;
+    copy.modified().ok()?.try_into().ok()
 }
 
 /// Asks the running server, and reads the settings only if none runs.
@@ -142,6 +153,10 @@ fn ask(server: &Client) -> Result<Inventory, String> {
             say(
                 "warning: the backup contains the settings in use, without the changes since the server's start",
             );
+        } else if problem.code.starts_with("settings_copy")
+            && inventory.history_of_invited_replica().is_some()
+        {
+            say(&format!("warning: {}", problem.text));
         } else if problem.severity == "error" {
             say(&format!(
                 "warning: the server reports an error: {}",

@@ -8,19 +8,21 @@ use mles_common::io::text;
 
 use super::error;
 use super::installation::Installation;
-use crate::config::Settings;
+use crate::cli::Failure;
+use crate::cli::shared::changes::Changes;
 use crate::config::document::Document;
 use crate::config::exit::Exit;
 use crate::config::kind::Kind;
 use crate::config::layer::Env;
 use crate::config::settings;
 use crate::config::units::show_size;
+use crate::config::{Config, Settings};
 use crate::{encoded_text, keys, memory};
 
 const HEADING: &str = "# Settings of the Mles server. mles --help lists all settings, and mles restart applies changes.\n";
 
-pub(super) struct Draft<'a> {
-    pub(super) path: PathBuf,
+pub(in crate::cli) struct Draft<'a> {
+    pub(in crate::cli) path: PathBuf,
     pub(super) before: Vec<u8>,
     /// The content to which the settings are appended.
     kept: Vec<u8>,
@@ -31,12 +33,12 @@ pub(super) struct Draft<'a> {
 
 struct Addition {
     key: &'static str,
-    value: String,
+    values: Vec<String>,
     comment: &'static str,
 }
 
 impl<'a> Draft<'a> {
-    pub(super) fn read(path: &Path, env: Env<'a>) -> Result<Self, Exit> {
+    pub(in crate::cli) fn read(path: &Path, env: Env<'a>) -> Result<Self, Exit> {
         if path.exists() && !path.is_file() {
             return Err(error(format!(
                 "--config: '{}' is not a file: give a name such as mles.toml",
@@ -69,7 +71,7 @@ impl<'a> Draft<'a> {
     /// lines, or comes from a variable.
     pub(super) fn comment_out(&mut self, key: &str) -> Option<()> {
         self.kept = encoded_text::map_lines(&self.kept, |line| {
-            Document::parse(line, &self.path)
+            Document::parse(text::decode(line).trim_ascii_end(), &self.path)
                 .contains(key)
                 .then(|| [b"# ", line].concat())
         });
@@ -78,14 +80,42 @@ impl<'a> Draft<'a> {
     }
 
     /// Appends a setting, unless the file has it.
-    pub(super) fn add(&mut self, key: &'static str, value: impl ToString, comment: &'static str) {
+    pub(in crate::cli) fn add(
+        &mut self,
+        key: &'static str,
+        value: impl ToString,
+        comment: &'static str,
+    ) {
         if !self.written.contains(key) {
             self.added.push(Addition {
                 key,
-                value: value.to_string(),
+                values: vec![value.to_string()],
                 comment,
             });
         }
+    }
+
+    /// Appends a setting, and turns its previous line into a comment.
+    pub(super) fn set(
+        &mut self,
+        key: &'static str,
+        values: &[impl ToString],
+        comment: &'static str,
+    ) -> Result<(), Exit> {
+        self.comment_out(key).ok_or_else(|| {
+            error(format!(
+                "the setting {key} can't be replaced: remove it from '{}' or the environment",
+                self.path.display()
+            ))
+        })?;
+        let values = values.iter().map(ToString::to_string).collect();
+        self.added.retain(|addition| addition.key != key);
+        self.added.push(Addition {
+            key,
+            values,
+            comment,
+        });
+        Ok(())
     }
 
     pub(super) fn add_features(&mut self, installation: Installation) -> Result<(), Exit> {
@@ -93,7 +123,8 @@ impl<'a> Draft<'a> {
         // Even a key file from MLES_KEYS is written, so that the server is closed without that variable.
         let keys = config
             .keys
-            .and_then(|file| std::path::absolute(file.path).ok());
+            .as_ref()
+            .and_then(|file| std::path::absolute(&file.path).ok());
         self.add(
             "keys",
             keys.unwrap_or_else(|| "keys".into()).display(),
@@ -109,6 +140,15 @@ impl<'a> Draft<'a> {
             "120/m,256MiB/h",
             "Slow down a key that sends more than this, such as a looping script.",
         );
+        self.add_memory();
+        if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
+            self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");
+            self.add_history_file(installation, &config);
+        }
+        Ok(())
+    }
+
+    pub(super) fn add_memory(&mut self) {
         // On an existing server, a limit could shrink the history, or refuse messages that clients rely on.
         if self.before.is_empty() && !self.is_given("memory") {
             self.add("memory", show_size(memory::for_new_server()), "Use at most this much memory. The largest message and the number of sessions follow from it.");
@@ -117,35 +157,40 @@ impl<'a> Draft<'a> {
                 self.added.pop();
             }
         }
-        if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
-            self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");
-            // An existing server may already have its history in the data directory.
-            if installation == Installation::Manual
-                && self.before.is_empty()
-                && config.history_file.is_none()
-            {
-                self.add(
-                    "history-file",
-                    "history.db",
-                    "The database that stores the messages.",
-                );
-            }
+    }
+
+    pub(super) fn add_history_file(&mut self, installation: Installation, config: &Config) {
+        // An existing server may already have its history in the data directory.
+        if installation == Installation::Manual
+            && self.before.is_empty()
+            && config.history_file.is_none()
+        {
+            self.add(
+                "history-file",
+                "history.db",
+                "The database that stores the messages.",
+            );
         }
-        Ok(())
     }
 
     /// The settings of a server that reads the new file.
-    pub(super) fn settings(&self) -> Result<Settings, Exit> {
+    pub(in crate::cli) fn settings(&self) -> Result<Settings, Exit> {
         let mut args = vec![OsString::from("mles")];
         if !self.before.is_empty() {
             args.extend(["--config".into(), self.path.clone().into()]);
         }
-        for Addition { key, value, .. } in &self.added {
-            args.push(format!("--{key}").into());
-            args.push(match settings::get(key).kind == Kind::File(1) {
-                true => self.path.with_file_name(value).into(),
-                false => value.into(),
-            });
+        for Addition { key, values, .. } in &self.added {
+            let kind = &settings::get(key).kind;
+            for value in values {
+                let mut option = OsString::from(format!("--{key}"));
+                if *kind == Kind::File(1) {
+                    option.push("=");
+                    option.push(self.path.with_file_name(value));
+                } else if *kind != Kind::Switch {
+                    option.push(format!("={value}"));
+                }
+                args.push(option);
+            }
         }
         let env = |name: &str| (self.env)(name).filter(|_| name != "MLES_CONFIG");
         Settings::load(args.into_iter(), &env, &|_| Vec::new())
@@ -155,19 +200,33 @@ impl<'a> Draft<'a> {
         self.added.iter().map(|addition| addition.key).collect()
     }
 
+    pub(in crate::cli) fn write(&self, changes: &mut Changes) -> Result<(), Failure> {
+        let content = self.content()?;
+        changes.edit(&self.path, |found| {
+            (found == self.before).then_some(content).ok_or_else(|| {
+                format!(
+                    "another program has just changed '{}': run this command again",
+                    self.path.display()
+                )
+            })
+        })?;
+        Ok(())
+    }
+
     /// The bytes of the new file.
     pub(super) fn content(&self) -> Result<Vec<u8>, Exit> {
         let mut lines = String::from(if self.before.is_empty() { HEADING } else { "" });
         for Addition {
             key,
-            value,
+            values,
             comment,
         } in &self.added
         {
-            // TOML reads the strings of JSON.
-            let value = match value.parse::<u16>() {
-                Ok(_) => value.clone(),
-                Err(_) => serde_json::json!(value).to_string(),
+            // TOML reads the strings and arrays of JSON.
+            let value = match &values[..] {
+                [value] if value == "true" || value.parse::<u16>().is_ok() => value.clone(),
+                [value] => serde_json::json!(value).to_string(),
+                values => serde_json::json!(values).to_string(),
             };
             lines += &format!("\n# {comment}\n{key} = {value}\n");
         }

@@ -140,18 +140,25 @@ impl Installation {
     }
 }
 
+/// The server that uses this configuration file, or no file if this one does not exist.
+pub(crate) fn running_server(settings: &Settings, path: &Path, env: Env<'_>) -> Option<Client> {
+    let real = |path: &Path| path.canonicalize().ok();
+    let uses_file = |server: &Client| {
+        server.status().is_ok_and(|status| {
+            status.config.and_then(|config| real(config.as_ref())) == real(path)
+        })
+    };
+    all_servers(settings, env).into_iter().find(uses_file)
+}
+
+fn all_servers(settings: &Settings, env: Env<'_>) -> Vec<Client> {
+    Client::find_all(&ServerLocation::default().resolve_with(settings, env))
+}
+
 /// The options of `mles restart`, if a server is running with this configuration file.
 pub(super) fn restart_options(settings: &Settings, path: &Path, env: Env<'_>) -> Option<String> {
-    let path = path.canonicalize().ok()?;
-    let config_of = |server: &Client| {
-        Path::new(&server.status().ok()?.config?)
-            .canonicalize()
-            .ok()
-    };
-    let servers = Client::find_all(&ServerLocation::default().resolve_with(settings, env));
-    let server = servers
-        .iter()
-        .find(|server| config_of(server).as_ref() == Some(&path))?;
+    let server = running_server(settings, &path.canonicalize().ok()?, env)?;
+    let servers = all_servers(settings, env);
     Some(match servers.len() == 1 && settings.control.is_none() {
         true => String::new(),
         false => format!(" --control {}", quoted(server.socket())),

@@ -18,20 +18,28 @@ use crate::program::banner::shell_word;
 
 /// Only the link goes to stdout.
 pub(super) fn run(command: &SetupCommand) -> Result<ExitCode, String> {
+    in_directory_of(&command.path, || write_files(command)).map(|()| ExitCode::SUCCESS)
+}
+
+/// Creates the directory of a file for `write`, and removes it again after an error.
+pub(super) fn in_directory_of<E: From<String>>(
+    path: &Path,
+    write: impl FnOnce() -> Result<(), E>,
+) -> Result<(), E> {
     let missing = Vec::from_iter(
-        command
-            .path
-            .ancestors()
+        path.ancestors()
             .skip(1)
             .take_while(|directory| !directory.exists()),
     );
-    let done = create_directories(&missing).and_then(|()| write_files(command));
+    let done = create_directories(&missing)
+        .map_err(E::from)
+        .and_then(|()| write());
     if done.is_err() {
         for directory in missing {
             let _ = fs::remove_dir(directory); // The first error is reported.
         }
     }
-    done.map(|()| ExitCode::SUCCESS)
+    done
 }
 
 fn create_directories(missing: &[&Path]) -> Result<(), String> {

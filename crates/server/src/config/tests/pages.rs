@@ -109,12 +109,15 @@ fn the_example_changes_nothing() {
 #[test]
 fn all_of_the_example_can_be_read() {
     let lines = lines(true);
-    // It does not go with a certificate.
-    let (alone, lines): (Vec<_>, Vec<_>) = lines
-        .lines()
-        .partition(|line| line.starts_with("tls-self-signed"));
+    // One does not go with a certificate, and the other not with keys.
+    let (alone, lines): (Vec<_>, Vec<_>) = lines.lines().partition(|line| {
+        line.starts_with("tls-self-signed") || line.starts_with("replica-invitation")
+    });
     let config = load_text(&lines.join("\n"));
     assert_eq!(config.max_sessions, Some(10_000));
     assert!(!config.local_mode());
     assert_eq!(load_text(alone[0]).self_signed.len(), 2);
+    let replica =
+        "replica = true\npeer = 'a.example'\npeer-key-file = 'k'\nkeep = '1y'\nhistory-file = 'h'";
+    load_text(&format!("{replica}\n{}", alone[1]));
 }

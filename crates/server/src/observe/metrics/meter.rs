@@ -28,6 +28,8 @@ pub struct Meter {
     pub(crate) released_keys: OnceLock<WatchedKeys>,
     /// Empty if the server is a part of another program.
     pub(crate) backups: OnceLock<Arc<Backups>>,
+    /// Empty without the setting `replicas`.
+    pub(crate) invited: OnceLock<Arc<crate::invited::Replicas>>,
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
@@ -48,6 +50,7 @@ impl Meter {
             keys: None,
             released_keys: OnceLock::new(),
             backups: OnceLock::new(),
+            invited: OnceLock::new(),
             push: OnceLock::new(),
             node: Mutex::default(),
         }

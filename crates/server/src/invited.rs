@@ -1,0 +1,105 @@
+//! Invited replicas, which keep a copy of their main server's settings, keys, certificates and push data.
+//! `invited/README.md` describes the exchange and the files.
+//!
+//! | module | server | job |
+//! |---|---|---|
+//! | `invitation` | both | the secret of one replica |
+//! | `config` | both | the settings |
+//! | `wire` | both | requests and replies |
+//! | `copy` | both | the copied files, and their version |
+//! | `list` | main | the file of invited replicas |
+//! | `receipts` | main | remembers which version each replica has |
+//! | `service` | main | answers the replicas, and knows their state |
+//! | `client` | replica | the connection to the main server |
+//! | `follower` | replica | the thread that keeps the copy current |
+
+use data_encoding::HEXLOWER;
+use ring::digest::{SHA256, digest};
+
+use crate::control::SettingsCopyStatus;
+
+pub(crate) mod client;
+mod config;
+pub(crate) mod copy;
+pub(crate) mod follower;
+pub(crate) mod invitation;
+pub(crate) mod list;
+pub(crate) mod receipts;
+pub(crate) mod service;
+pub(crate) mod wire;
+
+pub(crate) use follower::Follower;
+pub(crate) use service::Replicas;
+
+/// The state of one replica's copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    Current,
+    /// Only `push.json` has changed, as it often does on a busy server.
+    PushPending,
+    Missing,
+    Outdated,
+    /// The main server does not know the copy, which may be newer than its own files.
+    Conflict,
+    Failed(String),
+}
+
+impl State {
+    pub(crate) fn status(&self, name: &str) -> SettingsCopyStatus {
+        let state = match self {
+            Self::Current => "current",
+            Self::PushPending => "push_pending",
+            Self::Missing => "missing",
+            Self::Outdated => "outdated",
+            Self::Conflict => "conflict",
+            Self::Failed(_) => "failed",
+        };
+        SettingsCopyStatus {
+            replica: name.to_owned(),
+            state: state.to_owned(),
+        }
+    }
+
+    /// The code and the text of a warning, which suits both servers.
+    pub(crate) fn problem(&self, name: &str) -> Option<(&'static str, String)> {
+        const BEHIND: &str = "settings_copy_behind";
+        Some(match self {
+            Self::Current | Self::PushPending => return None,
+            Self::Missing => (
+                BEHIND,
+                format!(
+                    "The replica {name} has no copy of the settings and keys yet. Set it up and start it, or run \
+                     'mles replica remove {name}'."
+                ),
+            ),
+            Self::Outdated => (
+                BEHIND,
+                format!(
+                    "The replica {name} may lack the latest changes of the settings and keys, so a restore could \
+                     revive a revoked key. A running replica needs a few seconds."
+                ),
+            ),
+            Self::Failed(why) => (
+                BEHIND,
+                format!("The replica {name} can't copy the settings and keys: {why}."),
+            ),
+            Self::Conflict => (
+                "settings_copy_conflict",
+                format!(
+                    "The main server has lost its data or was restored from an older backup, so the replica {name} keeps its \
+                     previous copy of the settings and keys. To return to that copy, run 'mles backup' on the replica \
+                     and 'mles restore --revive-keys' on the main server. To discard the copy, run 'mles replica \
+                     overwrite {name}' on the main server."
+                ),
+            ),
+        })
+    }
+}
+
+fn sha256(content: &[u8]) -> String {
+    HEXLOWER.encode(digest(&SHA256, content).as_ref())
+}
+
+fn to_json(value: &impl serde::Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("the value contains no paths, and only strings as keys")
+}

@@ -1,0 +1,162 @@
+//! A replica's HTTPS connection to its main server.
+
+use std::io::{BufReader, Write};
+use std::net::TcpStream;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mles_common::client::dial::connect;
+use mles_common::http::host;
+use mles_common::io::address::Address;
+use mles_common::io::deadline::{DeadlineStream, connect_tls};
+use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
+use mles_common::tls::{fingerprint, parse_fingerprint};
+use rustls::{ClientConfig, ClientConnection, Stream};
+
+use super::invitation::{Invitation, new_secret};
+use super::wire::{self, Challenge, PATH, Report, Request, Terms};
+use super::{copy, to_json};
+use crate::peers::fetch::{read_body, read_status};
+use crate::peers::registry::DIAL_TIMEOUT;
+use crate::tls::peer_trust::{PeerTrust, SystemRoots};
+
+/// For the body of a reply, which may be large.
+const BODY_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Limit on a reply, without its copy.
+const REPLY_MAX: usize = 1 << 20;
+
+pub(super) const OTHER_VERSION: &str = "it is not a Mles server that supports this replica: check its address, and upgrade both servers";
+const REFUSED: &str = "it does not know this invitation: run 'mles replica add' there, and give the new invitation to \
+                       'mles setup --replica' here";
+
+type Connection = (TcpStream, ClientConnection);
+
+pub(crate) struct Client<'a> {
+    pub(crate) address: &'a Address,
+    pub(crate) invitation: &'a Invitation,
+    /// Learns the certificate for which the main server vouches.
+    pub(crate) trust: &'a PeerTrust,
+}
+
+/// A verified connection between two requests.
+#[derive(Default)]
+pub(super) struct Idle(Option<Connection>);
+
+impl Client<'_> {
+    pub(crate) fn terms(&self) -> Result<Terms, String> {
+        let secret = self.invitation.secret.clone();
+        let reply = self.ask(&Request::Terms { secret }, &mut Idle::default())?;
+        Ok(wire::split(&reply)
+            .ok_or_else(|| self.about(OTHER_VERSION))?
+            .0)
+    }
+
+    pub(super) fn poll(&self, report: Report, idle: &mut Idle) -> Result<Vec<u8>, String> {
+        let secret = self.invitation.secret.clone();
+        self.ask(&Request::Poll { secret, report }, idle)
+    }
+
+    pub(super) fn about(&self, why: &str) -> String {
+        format!("the main server {}: {why}", self.address)
+    }
+
+    fn ask(&self, request: &Request, idle: &mut Idle) -> Result<Vec<u8>, String> {
+        let exchange = |mut connection| {
+            let reply = self.exchange(&mut connection, request, REPLY_MAX + copy::BYTES_MAX)?;
+            Ok::<_, String>((connection, reply))
+        };
+        // The server may have closed an idle connection.
+        let reused = idle
+            .0
+            .take()
+            .and_then(|connection| exchange(connection).ok());
+        let answered = reused.map_or_else(|| exchange(self.dial_verified()?), Ok);
+        let (connection, reply) = answered.map_err(|why| self.about(&why))?;
+        idle.0 = Some(connection);
+        Ok(reply)
+    }
+
+    fn dial_verified(&self) -> Result<Connection, String> {
+        let verified = |socket| self.encrypt(socket, self.trust.tls(SystemRoots::Fallback)?);
+        verified(self.dial()?).or_else(|untrusted| {
+            let vouched = self
+                .ask_to_vouch()
+                .map_err(|why| if why == REFUSED { why } else { untrusted });
+            self.trust.vouch(vouched?);
+            verified(self.dial()?)
+        })
+    }
+
+    /// Anyone may be at the other end of this connection, so it carries no secret.
+    fn ask_to_vouch(&self) -> Result<[u8; 32], String> {
+        let mut connection = self.encrypt(
+            self.dial()?,
+            client_config(&Trust::Anyone, TrustHints::PEERS)?,
+        )?;
+        let shown = connection.1.peer_certificates().and_then(<[_]>::first);
+        let challenge = Challenge {
+            name: self.invitation.name.clone(),
+            nonce: new_secret()?,
+            fingerprint: fingerprint(shown.ok_or("it has no certificate")?),
+        };
+        let proof = self.exchange(
+            &mut connection,
+            &Request::Vouch(challenge.clone()),
+            REPLY_MAX,
+        )?;
+        if proof != challenge.proof(&self.invitation.hash()) {
+            return Err(REFUSED.to_owned());
+        }
+        parse_fingerprint(&challenge.fingerprint)
+    }
+
+    fn dial(&self) -> Result<TcpStream, String> {
+        Ok(connect(
+            self.address,
+            Instant::now() + DIAL_TIMEOUT,
+            &|| false,
+        )?)
+    }
+
+    fn encrypt(&self, socket: TcpStream, config: Arc<ClientConfig>) -> Result<Connection, String> {
+        let deadline = Instant::now() + DIAL_TIMEOUT;
+        let tls = connect_tls(&socket, self.address, config, TrustHints::PEERS, deadline)?;
+        Ok((socket, tls))
+    }
+
+    fn exchange(
+        &self,
+        (socket, tls): &mut Connection,
+        request: &Request,
+        max: usize,
+    ) -> Result<Vec<u8>, String> {
+        let page = match self.address.uri.path().trim_end_matches('/') {
+            "" => "/mles",
+            page => page,
+        };
+        let body = to_json(request);
+        let head = format!(
+            "POST {page}{PATH} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n\r\n",
+            host(self.address),
+            body.len()
+        );
+        let mut timed = DeadlineStream::new(&*socket, Instant::now() + DIAL_TIMEOUT);
+        let mut stream = Stream::new(tls, &mut timed);
+        let sent = stream
+            .write_all(&[head.as_bytes(), &body].concat())
+            .and_then(|()| stream.flush());
+        sent.map_err(|error| format!("it closed the connection ({error})"))?;
+        let mut input = BufReader::new(stream);
+        let (status, framing) = read_status(&mut input)?;
+        *input.get_mut().sock = DeadlineStream::new(&*socket, Instant::now() + BODY_TIMEOUT);
+        match status {
+            200 => read_body(input, framing, max),
+            400 | 404 => Err(OTHER_VERSION.to_owned()),
+            403 => Err(REFUSED.to_owned()),
+            _ => Err(format!(
+                "it answers with HTTP {status}: run 'mles status' there"
+            )),
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! The file of the setting `replicas`.
+
+use mles_common::io::file::NamedFile;
+use mles_common::io::text;
+
+use super::invitation::{Invitation, parse_name};
+use crate::encoded_text;
+
+const REPLICAS_MAX: usize = 16;
+const BYTES_MAX: u64 = 1 << 20;
+const HEADING: &str = "# The invited replicas, with the hashes of their secrets. Change this file with mles replica.\n";
+
+pub(crate) struct Entry {
+    pub(crate) name: String,
+    pub(super) hash: String,
+}
+
+pub(crate) fn read(file: &NamedFile) -> Result<Vec<Entry>, String> {
+    parse(
+        file,
+        &file.read_text(BYTES_MAX, "the file from mles replica add")?,
+    )
+}
+
+pub(crate) fn parse(file: &NamedFile, content: &[u8]) -> Result<Vec<Entry>, String> {
+    let mut entries = Vec::new();
+    for (line, number) in text::lossy(&text::decode(content))
+        .lines()
+        .map(str::trim)
+        .zip(1..)
+    {
+        if !line.is_empty() && !line.starts_with('#') {
+            entries.push(parse_line(line).ok_or_else(|| {
+                format!(
+                    "{}:{number}: this is not a line from mles replica add: remove it",
+                    file.path.display()
+                )
+            })?);
+        }
+    }
+    Ok(entries)
+}
+
+fn parse_line(line: &str) -> Option<Entry> {
+    let (name, hash) = line.trim().split_once(char::is_whitespace)?;
+    let entry = Entry {
+        name: parse_name(name).ok()?,
+        hash: hash.trim().to_owned(),
+    };
+    (entry.hash.len() == 64).then_some(entry)
+}
+
+pub(crate) fn with(
+    file: &NamedFile,
+    content: &[u8],
+    invitation: &Invitation,
+) -> Result<Vec<u8>, String> {
+    let name = &invitation.name;
+    let entries = parse(file, content)?;
+    if entries.iter().any(|entry| entry.name == *name) {
+        return Err(format!(
+            "the replica {name} already exists: choose another name, or run 'mles replica remove {name}' first"
+        ));
+    }
+    if entries.len() >= REPLICAS_MAX {
+        return Err(format!(
+            "a server has at most {REPLICAS_MAX} replicas: remove one first"
+        ));
+    }
+    let heading = if content.is_empty() { HEADING } else { "" };
+    Ok(encoded_text::append(
+        content,
+        &format!("{heading}{name} {}\n", invitation.hash()),
+    ))
+}
+
+/// Turns the replica's line into a comment. It works even if other lines have errors.
+pub(crate) fn without(content: &[u8], name: &str) -> Vec<u8> {
+    encoded_text::map_lines(content, |line| {
+        let entry = parse_line(&text::lossy(line))?;
+        (entry.name == name).then(|| [b"# removed: ", line].concat())
+    })
+}

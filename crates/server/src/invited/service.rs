@@ -1,0 +1,236 @@
+//! The main server's side: answers its invited replicas, and knows the state of their copies.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, Weak};
+
+use mles_common::io::file::NamedFile;
+use mles_common::io::thread::lock;
+use mles_common::tls::fingerprint;
+
+use super::copy::{self, Version};
+use super::list::{self, Entry};
+use super::receipts::{self, Receipts};
+use super::wire::{Challenge, Request, Terms, Update, Verdict};
+use super::{State, sha256, to_json};
+use crate::backup::bundle::{Bundle, DATA};
+use crate::config::Settings;
+use crate::config::inventory::Inventory;
+use crate::observe::metrics::Meter;
+use crate::program::startup::Startup;
+use crate::tls::CertificateResolver;
+
+pub(crate) struct Replicas {
+    /// It is read for each request, so a change needs no restart.
+    list: NamedFile,
+    inventory: Inventory,
+    terms: Terms,
+    certificates: Arc<CertificateResolver>,
+    meter: Weak<Meter>,
+    /// Its lock also ensures that only one bundle is being collected at a time.
+    receipts: Mutex<Receipts>,
+    /// Why the last poll of each replica has failed, by its name.
+    failures: Mutex<HashMap<String, Option<String>>>,
+}
+
+/// It contains secrets.
+impl fmt::Debug for Replicas {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Replicas").finish_non_exhaustive()
+    }
+}
+
+pub(crate) enum Refusal {
+    Malformed,
+    NotInvited,
+    OtherCertificate,
+    /// The status says why.
+    Unavailable,
+}
+
+impl Replicas {
+    pub(crate) fn new(
+        list: &NamedFile,
+        settings: &Settings,
+        ready: &Startup,
+    ) -> Result<Arc<Self>, String> {
+        let directory = settings.inventory.data_directory.as_ref();
+        let directory =
+            directory.ok_or("--replicas needs a data directory: set HOME or XDG_DATA_HOME")?;
+        let peer_key = ready.node.config().peering.key.as_ref();
+        Ok(Arc::new(Self {
+            list: list.clone(),
+            inventory: settings.inventory.clone(),
+            terms: Terms {
+                peer_key: peer_key
+                    .ok_or("--replicas needs a peer key")?
+                    .as_bytes()
+                    .to_vec(),
+                keep: settings.archive.rules(),
+                keep_bytes: settings.archive.bytes,
+                max_message: settings.config.max_message as u64,
+                archive_bytes: 0,
+            },
+            certificates: ready.certificates.shown().clone(),
+            meter: Arc::downgrade(&ready.meter),
+            receipts: Mutex::new(Receipts::read(directory)),
+            failures: Mutex::default(),
+        }))
+    }
+
+    pub(crate) fn answer(&self, request: &[u8]) -> Result<Vec<u8>, Refusal> {
+        match serde_json::from_slice(request).map_err(|_| Refusal::Malformed)? {
+            Request::Vouch(challenge) => self.vouch(&challenge),
+            Request::Terms { secret } => {
+                self.admit(&secret)?;
+                Ok(to_json(&Terms {
+                    archive_bytes: self.archive_bytes().unwrap_or(0),
+                    ..self.terms.clone()
+                }))
+            }
+            Request::Poll { secret, mut report } => {
+                let replica = self.admit(&secret)?;
+                let reply = self.update(&replica, report.stored).unwrap_or_else(|why| {
+                    let why = on_main_server(&why);
+                    report.failure = Some(why.clone());
+                    self.reply(Verdict::Failed(why))
+                });
+                // A replica that was removed in the meantime must not get the file with the next peer key.
+                self.admit(&secret)?;
+                lock(&self.failures).insert(replica.name, report.failure);
+                Ok(reply)
+            }
+        }
+    }
+
+    /// The hashes sign certificates, so the time of a comparison must not reveal them either.
+    fn admit(&self, secret: &str) -> Result<Entry, Refusal> {
+        let hashed_twice = sha256(sha256(secret.as_bytes()).as_bytes());
+        self.find(|entry| sha256(entry.hash.as_bytes()) == hashed_twice)
+    }
+
+    fn find(&self, matches: impl Fn(&Entry) -> bool) -> Result<Entry, Refusal> {
+        let entries = list::read(&self.list).map_err(|_| Refusal::Unavailable)?;
+        entries.into_iter().find(matches).ok_or(Refusal::NotInvited)
+    }
+
+    fn vouch(&self, challenge: &Challenge) -> Result<Vec<u8>, Refusal> {
+        let replica = self.find(|entry| entry.name == challenge.name)?;
+        let own = self.certificates.all();
+        if !own
+            .iter()
+            .any(|own| fingerprint(own.certificate()) == challenge.fingerprint)
+        {
+            return Err(Refusal::OtherCertificate);
+        }
+        Ok(challenge.proof(&replica.hash))
+    }
+
+    fn archive_bytes(&self) -> Option<u64> {
+        let storage = self.meter.upgrade()?.snapshot_with_storage().storage?;
+        Some(storage.health.archive?.bytes)
+    }
+
+    fn update(&self, replica: &Entry, stored: Option<Version>) -> Result<Vec<u8>, String> {
+        let mut receipts = lock(&self.receipts);
+        let bundle = self.collect();
+        receipts.forget_if_lost();
+        let is_foreign = stored
+            .as_ref()
+            .is_some_and(|stored| !receipts.knows(stored));
+        let receipt = receipts.of(&replica.hash);
+        receipt.stored.clone_from(&stored);
+        receipt.is_foreign = is_foreign;
+        receipt.sent = None;
+        receipts.save()?;
+
+        let mut bundle = bundle?;
+        let present = Some(Version::of(&bundle));
+        if stored == present {
+            receipts.of(&replica.hash).is_foreign = false;
+            return Ok(self.reply(Verdict::Current));
+        }
+        if is_foreign {
+            return Ok(self.reply(Verdict::Conflict));
+        }
+        receipts.of(&replica.hash).sent = present;
+        bundle.files.insert(
+            format!("{DATA}{}", receipts::FILE),
+            receipts.save()?.to_vec(),
+        );
+        let mut reply = self.reply(Verdict::Replace);
+        copy::compose(bundle, &mut reply)?;
+        Ok(reply)
+    }
+
+    fn reply(&self, verdict: Verdict) -> Vec<u8> {
+        let peer_key = self.terms.peer_key.clone();
+        let mut line = to_json(&Update { peer_key, verdict });
+        line.push(b'\n');
+        line
+    }
+
+    /// A damaged bundle must not replace a good one.
+    fn collect(&self) -> Result<Bundle, String> {
+        let bundle = Bundle::collect(&self.inventory);
+        if !bundle.damage.is_empty() {
+            return Err(bundle.damage.join("; "));
+        }
+        if bundle.size() > copy::BYTES_MAX {
+            return Err("the settings, keys and push data exceed 64 MiB".to_owned());
+        }
+        Ok(bundle)
+    }
+
+    /// Compares what each replica has confirmed with the files as they are now.
+    pub(crate) fn states(&self) -> Result<Vec<(String, State)>, String> {
+        let entries = list::read(&self.list)?;
+        let mut receipts = lock(&self.receipts);
+        let present = self.collect().map(|bundle| Version::of(&bundle));
+        let failures = lock(&self.failures);
+        let states = entries.into_iter().map(|Entry { name, hash }| {
+            let receipt = receipts.of(&hash);
+            let failure = failures.get(&name).cloned().flatten();
+            let state = match (&present, &receipt.stored, failure) {
+                (Err(why), ..) => State::Failed(on_main_server(why)),
+                (.., Some(why)) => State::Failed(why),
+                (_, None, _) => State::Missing,
+                _ if receipt.is_foreign => State::Conflict,
+                (Ok(present), Some(stored), _) => compare(present, stored, receipt.sent.as_ref()),
+            };
+            (name, state)
+        });
+        Ok(states.collect())
+    }
+
+    /// Ends a conflict in favour of this server. Returns whether there was one.
+    pub(crate) fn overwrite(&self, name: &str) -> Result<bool, String> {
+        let replica = list::read(&self.list)?
+            .into_iter()
+            .find(|entry| entry.name == name);
+        let replica = replica.ok_or("no invited replica has this name: mles status lists them")?;
+        let mut receipts = lock(&self.receipts);
+        let was_foreign = std::mem::take(&mut receipts.of(&replica.hash).is_foreign);
+        receipts.save()?;
+        Ok(was_foreign)
+    }
+}
+
+/// The replica has either the version that it has confirmed, or the one that was sent since.
+fn compare(present: &Version, stored: &Version, sent: Option<&Version>) -> State {
+    let possible = [stored, sent.unwrap_or(stored)];
+    if possible
+        .iter()
+        .any(|version| version.settings != present.settings)
+    {
+        State::Outdated
+    } else if possible == [present; 2] {
+        State::Current
+    } else {
+        State::PushPending
+    }
+}
+
+fn on_main_server(why: &str) -> String {
+    format!("on the main server, {why}")
+}

@@ -1,0 +1,79 @@
+//! The requests of a replica, and the replies of its main server.
+
+use ring::hmac;
+use serde::{Deserialize, Serialize};
+
+use super::copy::Version;
+
+/// Below `/mles`.
+pub(crate) const PATH: &str = "/-/replica";
+pub(crate) const REQUEST_MAX: u64 = 16 << 10;
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "request", rename_all = "snake_case")]
+pub(super) enum Request {
+    /// The reply is the proof of the [`Challenge`].
+    Vouch(Challenge),
+    /// The reply is [`Terms`].
+    Terms { secret: String },
+    /// The reply is [`Update`].
+    Poll { secret: String, report: Report },
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Challenge {
+    pub(super) name: String,
+    pub(super) nonce: String,
+    /// Of the certificate that the replica was shown.
+    pub(super) fingerprint: String,
+}
+
+impl Challenge {
+    /// A replica checks only one proof for each nonce, so the time of that comparison reveals nothing of use.
+    pub(super) fn proof(&self, hash: &str) -> Vec<u8> {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, hash.as_bytes());
+        let text = format!("mles certificate {} {}", self.fingerprint, self.nonce);
+        hmac::sign(&key, text.as_bytes()).as_ref().to_vec()
+    }
+}
+
+/// What the setup of a replica needs.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Terms {
+    pub(crate) peer_key: Vec<u8>,
+    pub(crate) keep: Vec<String>,
+    pub(crate) keep_bytes: u64,
+    pub(crate) max_message: u64,
+    pub(crate) archive_bytes: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Report {
+    /// The copy on the replica's disk.
+    pub(super) stored: Option<Version>,
+    /// Why the replica could not store the last copy.
+    pub(super) failure: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Update {
+    pub(super) peer_key: Vec<u8>,
+    pub(super) verdict: Verdict,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Verdict {
+    Current,
+    /// The new copy follows the reply.
+    Replace,
+    Conflict,
+    Failed(String),
+}
+
+/// Splits a line of JSON from the bytes that follow it.
+pub(super) fn split<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<(T, &'a [u8])> {
+    let mut parts = bytes.splitn(2, |byte| *byte == b'\n');
+    let head = serde_json::from_slice(parts.next()?).ok()?;
+    Some((head, parts.next().unwrap_or_default()))
+}

@@ -69,7 +69,7 @@ class TwoServers(Machine):
         shell(f"until (mles status --port 443 || true) | grep '{CURRENT}'; do sleep 0.1; done")
         shell("until mles messages --port 8077 --channel family | grep holiday; do sleep 0.1; done")
         main = json.loads(shell("mles status --json --port 443 || true"))["pid"]
-        shell(f"kill -9 {main} && rm -r main.toml keys history.db* .local")
+        shell(f"kill -9 {main} && rm -r main.toml keys .local")
         shell(backup + restore)
         self.assertIn("holiday", curl(f"https://example.org/mles/family/messages?before=now&key={key}"))
 

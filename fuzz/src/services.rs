@@ -4,6 +4,7 @@ use mles_connection::admission::proxies::Proxies;
 use mles_connection::http::parse_head;
 use mles_server::internal::fuzz;
 
+use crate::memory_file;
 use crate::parsers::{Check, Parsers};
 
 /// The parsers of this target.
@@ -14,9 +15,16 @@ pub const PARSERS: Parsers = Parsers(&[
     ("backbone record", Check::Bytes(fuzz::backbone_record)),
     ("control", Check::Bytes(fuzz::control_request)),
     ("forwarded", Check::Text(forwarded)),
+    ("handover letter", Check::Bytes(fuzz::handover_letter)),
+    ("handover blocks", Check::Bytes(handover_blocks)),
     ("site", Check::Bytes(fuzz::site_request)),
     ("upstream", Check::Bytes(fuzz::upstream_response)),
 ]);
+
+fn handover_blocks(content: &[u8]) -> bool {
+    let (_file, path) = memory_file::create(content);
+    fuzz::handover_blocks(std::fs::File::open(path).expect("our file"))
+}
 
 /// Nothing that a client writes into `X-Forwarded-For` hides the address that its proxy appends.
 fn forwarded(claim: &str) -> bool {

@@ -18,6 +18,7 @@ pub const PARSERS: Parsers = Parsers(&[
         Check::Text(|text| round_trip(text, Deletion::parse)),
     ),
     ("subscriptions", Check::Bytes(subscriptions)),
+    ("payload name", Check::Text(fuzz::payload_name)),
     ("pem", Check::Bytes(certificates)),
     ("pages", Check::Bytes(pages)),
     ("rows", Check::Bytes(rows)),

@@ -35,6 +35,8 @@ pub const PARSERS: Parsers = Parsers(&[
         "proxy",
         Text(|text| round_trip::<ProxyRule>(text, |text| text.parse().ok())),
     ),
+    ("topics", Text(fuzz::topics)),
+    ("search", Text(fuzz::search)),
     ("address", Text(address)),
     ("database", Text(database)),
 ]);

@@ -52,7 +52,7 @@ pub(crate) mod submission;
 mod waiter;
 
 #[cfg(feature = "history")]
-mod archive;
+pub(crate) mod archive;
 #[cfg(feature = "history")]
 mod checksum;
 #[cfg(feature = "history")]

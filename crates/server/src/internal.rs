@@ -32,14 +32,19 @@ pub use crate::time::warn_of_unknown_zone;
 pub mod fuzz {
     pub use crate::backbone::fuzz::{backbone_record, backbone_stream};
     pub use crate::control::fuzz::control_request;
+    #[cfg(feature = "history")]
+    pub use crate::history::archive::files::fuzz::payload_name;
     pub use crate::history::remote::wire::fuzz::{archive_answer, archive_request};
     #[cfg(feature = "history")]
     pub use crate::history::salvage::fuzz::{damaged_database, intact_database};
+    pub use crate::program::handover::fuzz::{handover_blocks, handover_letter};
     #[cfg(feature = "push")]
     pub use crate::push::fuzz::{push_key, push_reply};
     #[cfg(feature = "push")]
     pub use crate::push::store::fuzz::subscriptions;
     pub use crate::time::fuzz::{age, date};
+    pub use crate::web::channels::ntfy::fuzz::topics;
+    pub use crate::web::channels::search::fuzz::search;
     pub use crate::web::proxy::fuzz::upstream_response;
     pub use crate::web::site::fuzz::site_request;
 }

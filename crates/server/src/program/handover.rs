@@ -33,6 +33,7 @@ use crate::control::{Reply, Restarted, write_line};
 use crate::program::logging;
 
 mod blocks;
+pub(crate) mod fuzz;
 
 pub(super) use blocks::Block;
 

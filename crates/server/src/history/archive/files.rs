@@ -18,6 +18,8 @@ use crate::history::health::FREE_MIN;
 use crate::history::location::log_of;
 use crate::history::platform::Machine;
 
+pub(crate) mod fuzz;
+
 /// Larger payloads are stored apart, in bytes.
 pub(crate) const INLINE_MAX: usize = 16 << 10;
 

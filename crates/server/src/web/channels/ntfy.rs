@@ -24,6 +24,7 @@ use error::Error;
 mod error;
 mod event;
 mod file;
+pub(crate) mod fuzz;
 mod options;
 mod publish;
 mod subscribe;

@@ -9,6 +9,8 @@ use mles_sansio::alert::prefix;
 use mles_sansio::{Kind, Record};
 use unicode_normalization::UnicodeNormalization;
 
+pub(crate) mod fuzz;
+
 /// Limits on a search.
 const WORDS_MAX: usize = 16;
 const BYTES_MAX: usize = 1024;

@@ -17,6 +17,10 @@ pub const PARSERS: Parsers = Parsers(&[
     ("forwarded", Check::Text(forwarded)),
     ("handover letter", Check::Bytes(fuzz::handover_letter)),
     ("handover blocks", Check::Bytes(handover_blocks)),
+    ("replica copy", Check::Bytes(fuzz::replica_copy)),
+    ("replica invitation", Check::Bytes(fuzz::replica_invitation)),
+    ("replica list", Check::Bytes(fuzz::replica_list)),
+    ("replica message", Check::Bytes(fuzz::replica_message)),
     ("site", Check::Bytes(fuzz::site_request)),
     ("upstream", Check::Bytes(fuzz::upstream_response)),
 ]);

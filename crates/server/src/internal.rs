@@ -37,6 +37,9 @@ pub mod fuzz {
     pub use crate::history::remote::wire::fuzz::{archive_answer, archive_request};
     #[cfg(feature = "history")]
     pub use crate::history::salvage::fuzz::{damaged_database, intact_database};
+    pub use crate::invited::fuzz::{
+        replica_copy, replica_invitation, replica_list, replica_message,
+    };
     pub use crate::program::handover::fuzz::{handover_blocks, handover_letter};
     #[cfg(feature = "push")]
     pub use crate::push::fuzz::{push_key, push_reply};

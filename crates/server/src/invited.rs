@@ -22,6 +22,7 @@ pub(crate) mod client;
 mod config;
 pub(crate) mod copy;
 pub(crate) mod follower;
+pub(crate) mod fuzz;
 pub(crate) mod invitation;
 pub(crate) mod list;
 pub(crate) mod receipts;

@@ -12,6 +12,7 @@ use serde_json::json;
 use crate::say;
 
 mod clock;
+mod copies;
 mod lists;
 mod output;
 mod revoke;

@@ -20,7 +20,7 @@
 //! | `requests.rs` | parses requests, and answers those of `mles erase` |
 //! | `operator.rs`, `lists.rs`, `diagnosis.rs` | answer the other requests |
 //! | `clock.rs` | both sides of `mles trust-clock` |
-//! | `rows.rs`, `status.rs` | the content of replies |
+//! | `rows.rs`, `status.rs`, `copies.rs` | the content of replies |
 //! | `node.rs` | asks the node's thread |
 //! | `http_senders.rs` | remembers who has published over HTTP |
 //! | `client.rs` | finds a server, and sends requests |
@@ -30,6 +30,7 @@
 
 mod client;
 pub(crate) mod clock;
+mod copies;
 mod diagnosis;
 pub(crate) mod fuzz;
 mod http_senders;
@@ -46,6 +47,7 @@ mod status;
 
 pub use crate::inbox::released::Question;
 pub use client::{Client, Location};
+pub use copies::{CopyStatus, CoverageStatus, LackStatus};
 pub(crate) use http_senders::HttpSenders;
 pub(crate) use node::NodeHandle;
 pub(crate) use operator::Operator;

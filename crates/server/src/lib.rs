@@ -52,6 +52,7 @@ mod memory;
 pub mod observe;
 pub mod peers;
 pub mod program;
+mod protection;
 mod push;
 pub mod released;
 mod run;

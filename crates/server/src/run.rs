@@ -34,6 +34,7 @@ use crate::program::restart::Restarter;
 use crate::program::services::{Services, Watchers};
 use crate::program::signals::{self, Reactions, Signals, receive_signals};
 use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
+use crate::protection::Monitor;
 use crate::push::Push;
 use crate::web::channels::Channels;
 use crate::web::hosting::Hosting;
@@ -205,7 +206,10 @@ impl Server {
         }
         let follower = prepare_replication(&settings, &ready, is_program)?;
         if !is_released {
-            enable_features(&mut ready.node, &settings, keys.as_mut());
+            let invited_as = follower.as_deref().map(Follower::name);
+            let monitor = Monitor::new(&settings, invited_as, ready.meter.history_file(), inbox);
+            let monitor = monitor.map(|monitor| &**ready.meter.protection.get_or_init(|| monitor));
+            enable_features(&mut ready.node, &settings, keys.as_mut(), monitor);
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
         if let Some(writer) = &history.writer {
@@ -360,7 +364,12 @@ fn prepare_replication(
 }
 
 /// The runtime's clock starts later. Without sessions, these steps need no action.
-fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysWatch>) {
+fn enable_features(
+    node: &mut Node,
+    settings: &Settings,
+    keys: Option<&mut KeysWatch>,
+    monitor: Option<&Monitor>,
+) {
     let now = Now {
         unix: Clock::new().now().unix,
         ..Now::default()
@@ -390,6 +399,7 @@ fn enable_features(node: &mut Node, settings: &Settings, keys: Option<&mut KeysW
                 .budgets
                 .map(|budgets| history::Input::LimitCatchUps(budgets.catch_ups()).into()),
         )
+        .chain(monitor.map(|monitor| monitor.description().into()))
         .chain(handover::take_blocks())
     {
         node.step(now, input).for_each(drop);

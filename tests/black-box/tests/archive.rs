@@ -17,6 +17,7 @@ mod location;
 mod log;
 mod payloads;
 mod positions;
+mod protection;
 mod recovery;
 mod replicas;
 mod restores;

@@ -53,6 +53,9 @@ fn lines(status: &Status) -> Vec<String> {
     add("History", history(&status.history));
     if let Some(figures) = &status.archive {
         add("Archive", archive(figures));
+        for (label, text) in figures.copies.iter().flat_map(super::copies::lines) {
+            add(label, text);
+        }
         figures
             .peers
             .iter()

@@ -15,6 +15,7 @@ use crate::config::kind::Kind;
 use crate::config::settings;
 use crate::invited::receipts;
 use crate::keys::KeyList;
+use crate::protection::record;
 
 pub(super) const SETTINGS: &str = "settings/";
 pub(super) const CONFIG: &str = "settings/mles.toml";
@@ -80,6 +81,9 @@ impl Bundle {
             if let Some(path) = in_data(name) {
                 bundle.add_data(name, &path, 0);
             }
+        }
+        if let Some(file) = &inventory.history_file {
+            bundle.add_data(record::IN_BACKUP, &record::path(file), 0);
         }
         if let Some(cache) = inventory.path("cache").cloned().or_else(|| in_data("acme")) {
             bundle.add_data("acme", &cache, 2);

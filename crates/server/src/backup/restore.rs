@@ -21,6 +21,7 @@ use crate::history::location::{self, folder_of};
 use crate::history::progress::{OnProgress, Progress};
 use crate::invited::follower::Access;
 use crate::invited::{copy, receipts};
+use crate::protection::record;
 use settings::Plan;
 use source::Source;
 use swap::{Swap, parent};
@@ -278,7 +279,13 @@ impl Restore<'_> {
         let stage = swap.stage(self.data_directory)?;
         let mut names = BTreeSet::new();
         for (path, content) in &bundle.files {
-            if let Some(path) = path.strip_prefix(DATA) {
+            if path.strip_prefix(DATA) == Some(record::IN_BACKUP) {
+                // The server's own list of replicas is more recent.
+                let file = record::path(&self.history_file());
+                if !file.exists() {
+                    self.stage_file(&file, content, swap)?;
+                }
+            } else if let Some(path) = path.strip_prefix(DATA) {
                 folder::write(&stage, path, content)?;
                 names.extend(Path::new(path).iter().next());
             }

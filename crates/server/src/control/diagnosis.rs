@@ -77,6 +77,7 @@ impl Operator {
         self.check_node(&mut status);
         self.check_limits(&mut status, &metrics);
         self.check_history(&mut status, &metrics);
+        self.check_replicas(&mut status);
         self.check_certificates(&mut status);
         self.check_peers(&mut status, &metrics);
         self.check_settings_copies(&mut status);
@@ -189,6 +190,7 @@ impl Operator {
             oldest: archive.oldest.map(time),
             holes: archive.holes,
             peers: metrics.node.repairs.iter().map(comparison).collect(),
+            copies: Vec::new(),
             missing_payloads: archive.missing_payloads,
         });
         let has_failed = queue.is_none_or(|queue| queue.has_failed());
@@ -223,6 +225,29 @@ impl Operator {
                 let text = format!("The disk of {contents} is more than 90 % full. {remedy}");
                 status.warn("disk_high", text);
             }
+        }
+    }
+
+    fn check_replicas(&self, status: &mut Status) {
+        let Some(monitor) = self.meter.protection.get() else {
+            return;
+        };
+        let is_stuck = status
+            .problems
+            .iter()
+            .any(|problem| problem.code == "not_responding");
+        if !is_stuck && let Err(why) = monitor.refresh() {
+            status.fail(
+                "not_responding",
+                format!("The state of the replicas is unknown: {why}."),
+            );
+        }
+        let report = monitor.report();
+        if let Some(archive) = &mut status.archive {
+            archive.copies = report.copies();
+        }
+        for (code, text) in report.warnings() {
+            status.warn(code, text);
         }
     }
 

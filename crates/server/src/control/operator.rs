@@ -101,7 +101,10 @@ impl Backend for Arc<Operator> {
             Request::Inventory => {
                 serde_json::to_value(&self.settings.inventory).map_err(|error| error.to_string())
             }
-            Request::ForgetReplica { .. } => Ok(false.into()),
+            Request::ForgetReplica { name } => match self.meter.protection.get() {
+                Some(monitor) => Ok(monitor.forget(&name)?.into()),
+                None => Ok(false.into()),
+            },
             Request::OverwriteReplica { name } => {
                 let replicas = self
                     .meter

@@ -93,6 +93,8 @@ pub struct ArchiveStatus {
     pub missing_payloads: u64,
     /// The linked peers whose archives repair this one.
     pub peers: Vec<ComparisonStatus>,
+    /// What those peers and this archive have of each other. It includes the replicas that are away.
+    pub copies: Vec<super::CopyStatus>,
 }
 
 /// A part of [`Status`].

@@ -58,6 +58,8 @@ pub(crate) struct Figures {
     pub(crate) has_lost_payloads: bool,
     /// Whether the limit has deleted something recently, and was not raised since.
     pub(crate) was_full: bool,
+    /// The same, however long ago that was.
+    pub(crate) has_evicted: bool,
     /// The number of channels with messages that no rule matches.
     pub(crate) unkept: u64,
     pub(crate) first_unkept: Option<String>,

@@ -30,7 +30,7 @@ impl Version {
             .map(|(name, content)| (name, sha256(content)));
         let mut hashes = BTreeMap::from_iter(hashes);
         hashes.remove(&format!("{DATA}{}", receipts::FILE));
-        hashes.remove(&format!("{DATA}replicas.json"));
+        hashes.remove(&format!("{DATA}{}", crate::protection::record::IN_BACKUP));
         let push = hashes.remove(&format!("{DATA}push.json"));
         Self {
             settings: sha256(&to_json(&hashes)),

@@ -52,6 +52,12 @@ impl Services {
         if let Some(backups) = self.meter.backups.get() {
             reloads.extend(backups.clone().start()?);
         }
+        if let Some(monitor) = self.meter.protection.get()
+            && self.config.peering.is_on()
+        {
+            let trigger = monitor.clone().start()?;
+            self.meter.on_link_change.get_or_init(|| trigger);
+        }
         let keys = keys
             .map(|it| it.start(inbox.clone()))
             .transpose()?

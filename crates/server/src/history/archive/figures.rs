@@ -64,6 +64,7 @@ impl Archive {
             noted(connection, name)
                 .map(|at| at.is_some_and(|at| now.abs_diff(at) < RECENT.as_micros() as u64))
         };
+        let has_evicted = noted(connection, FULL_BYTES)? >= Some(limit);
         let may_lack_more = noted(connection, SALVAGE_UNSURE)? == Some(1);
         self.missing = still_missing(connection, &self.missing)?;
         let mut holes = connection.prepare_cached("SELECT count(*) FROM hole WHERE kind = 0")?;
@@ -73,7 +74,8 @@ impl Archive {
             missing_payloads: self.missing.len() as u64,
             named_payloads: name_some(&self.missing),
             has_lost_payloads: is_recent(PAYLOAD_LOST_AT)?,
-            was_full: is_recent(FULL_AT)? && noted(connection, FULL_BYTES)? >= Some(limit),
+            was_full: is_recent(FULL_AT)? && has_evicted,
+            has_evicted,
             salvaged: noted(connection, SALVAGE_LOST)?.map(|lost| Salvaged {
                 lost,
                 may_lack_more,

@@ -5,10 +5,12 @@ use std::fmt::{Display, Write};
 use std::sync::atomic::Ordering::Relaxed;
 
 use mles_connection::http::STATUSES;
+use mles_sansio::internal::protection::Coverage;
 use mles_sansio::{Closing, Violation};
 
 use super::{INFALLIBLE, Snapshot};
 use crate::observe::refusals::Cause;
+use crate::protection::Report;
 
 impl Snapshot {
     /// The text for Prometheus.
@@ -63,6 +65,13 @@ impl Snapshot {
                     text.single("mles_archive_oldest_message_seconds", "Time of the oldest archived message, in seconds since 1970.", oldest / 1_000_000);
                 }
             }
+        }
+        if let Some(report) = &self.protection {
+            text.single("mles_replica_problems", "Warnings of mles status about replicas, or about the upstream of this replica.", report.warnings().len());
+            text.labelled("mles_replica_linked", "1 while a replica or another server with an archive is connected.", "name", report.partners.iter().map(|partner| (&partner.name, u8::from(partner.is_linked))));
+            text.copies("mles_replica_protected_seconds", "Time up to which the copy there or here is complete, except in lacking channels, in seconds since 1970; 0 if unknown.", report, |copy| copy.until.unwrap_or(0) / 1_000_000);
+            text.copies("mles_replica_backlog_channels", "Channels with changes that the copy has not confirmed yet.", report, |copy| copy.backlog);
+            text.copies("mles_replica_lacking_channels", "Channels that the copy cannot hold completely.", report, |copy| copy.lacking);
         }
         if let Some(backups) = &self.backups {
             text.single("mles_backup_last_good_seconds", "Start of the last backup without damage, in seconds since 1970; 0 before the first.", backups.last_good.as_ref().map_or(0, |backup| backup.time));
@@ -160,6 +169,26 @@ impl Exposition {
     fn single(&mut self, name: &'static str, help: &str, value: impl Display) {
         self.family(name, help);
         self.sample("", value);
+    }
+
+    /// A metric with two samples for each server with an archive.
+    fn copies(
+        &mut self,
+        name: &'static str,
+        help: &str,
+        report: &Report,
+        value: fn(&Coverage) -> u64,
+    ) {
+        self.family(name, help);
+        for partner in &report.partners {
+            let state = partner.state.clone().unwrap_or_default();
+            for (copy, coverage) in [("there", &state.there), ("here", &state.here)] {
+                self.sample(
+                    format_args!("{{name=\"{}\",copy=\"{copy}\"}}", partner.name),
+                    value(coverage),
+                );
+            }
+        }
     }
 
     /// A metric with one sample per value of `label`. The values need no escaping.

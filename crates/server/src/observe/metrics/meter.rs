@@ -5,12 +5,15 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use mles_common::io::thread::lock;
 use mles_connection::admission::Admission;
+use mles_sansio::history::RepairStatus;
 use mles_sansio::{Closing, Name, Node};
 
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
 use crate::backup::schedule::Backups;
 use crate::config::Config;
 use crate::keys::{KeyCounters, Usage, WatchedKeys};
+use crate::program::periodic::Trigger;
+use crate::protection::Monitor;
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -33,6 +36,10 @@ pub struct Meter {
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
+    /// Empty without an archive.
+    pub(crate) protection: OnceLock<Arc<Monitor>>,
+    /// Wakes that monitor's thread when a link begins, ends, or finishes its first comparison.
+    pub(crate) on_link_change: OnceLock<Trigger>,
 }
 
 impl Meter {
@@ -53,6 +60,8 @@ impl Meter {
             invited: OnceLock::new(),
             push: OnceLock::new(),
             node: Mutex::default(),
+            protection: OnceLock::new(),
+            on_link_change: OnceLock::new(),
         }
     }
 
@@ -109,6 +118,15 @@ impl Meter {
         let mut counters = lock(&self.node);
         counters.stats = stats;
         counters.place = self.peering.then(|| TreePosition::of(node));
+        let phase = |link: &RepairStatus| (link.node, link.compared_at.is_some());
+        if let Some(trigger) = self.on_link_change.get()
+            && node
+                .repairs()
+                .map(|link| phase(&link))
+                .ne(counters.repairs.iter().map(phase))
+        {
+            let _ = trigger.send(());
+        }
         counters.repairs.clear();
         counters.repairs.extend(node.repairs());
     }
@@ -160,6 +178,7 @@ impl Meter {
             history_file: self.has_history_file.then(|| self.history_file.state()),
             storage: None,
             backups: None,
+            protection: self.protection.get().map(|monitor| monitor.report()),
             keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,

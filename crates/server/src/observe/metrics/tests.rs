@@ -59,6 +59,7 @@ fn snapshot() -> Snapshot {
     counters.answered(503);
     counters.failed();
     Snapshot {
+        protection: None,
         keys: None,
         push: None,
         certificates: vec![(

@@ -1,0 +1,238 @@
+//! Turns the state of the partners into figures and warnings. Both ends of a link apply the same rules.
+
+use mles_connection::json::time;
+use mles_sansio::Name;
+use mles_sansio::internal::protection::{Coverage, Lack, Profile};
+
+use super::partners::{Partner, Role};
+use crate::config::units::show_size;
+use crate::control::{CopyStatus, CoverageStatus, LackStatus};
+
+/// In microseconds.
+const MINUTE: u64 = 60_000_000;
+
+/// An older backlog causes a warning. Under steady traffic, confirmations are a minute apart (V10.4).
+const LAG_MAX: u64 = 3 * MINUTE;
+
+/// The code and the text of a warning.
+type Warning = (&'static str, String);
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Report {
+    pub(super) own: Profile,
+    pub(super) is_replica: bool,
+    pub(super) is_invited: bool,
+    pub(crate) partners: Vec<Partner>,
+    pub(super) record_error: Option<String>,
+}
+
+/// One direction of a link: the holder has a copy of the owner's archive.
+struct Direction<'a> {
+    /// This name starts a sentence.
+    holder: &'a str,
+    owner: &'a str,
+    holder_profile: &'a Profile,
+    /// Whether the holder is a replica of a server that requires keys.
+    must_be_closed: bool,
+    coverage: &'a Coverage,
+}
+
+impl Report {
+    pub(crate) fn copies(&self) -> Vec<CopyStatus> {
+        let copies = self.partners.iter().map(|partner| {
+            let state = partner.state.as_ref();
+            CopyStatus {
+                name: partner.name.clone(),
+                role: partner.role.name().to_owned(),
+                address: partner.address.to_string(),
+                is_linked: partner.is_linked,
+                seen: time(partner.seen),
+                there: state.map(|state| coverage_status(&state.there, &state.profile)),
+                here: state.map(|state| coverage_status(&state.here, &self.own)),
+            }
+        });
+        copies.collect()
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<Warning> {
+        let record = self.record_error.iter().map(|why| {
+            (
+                "replica_record_failed",
+                format!("The server can't remember its replicas: {why}."),
+            )
+        });
+        record
+            .chain(
+                self.partners
+                    .iter()
+                    .flat_map(|partner| self.warnings_of(partner)),
+            )
+            .collect()
+    }
+
+    fn warnings_of(&self, partner: &Partner) -> Vec<Warning> {
+        let Partner { name, role, .. } = partner;
+        let title = format!("{} {name}", role.name());
+        if !partner.is_linked {
+            let mut text = format!("The {title} is not connected, so new messages are not copied.");
+            if *role == Role::Replica {
+                text += &format!(" Start it, or run 'mles replica remove {name}'.");
+            }
+            return vec![("replica_away", text)];
+        }
+        let Some(state) = &partner.state else {
+            let text = format!(
+                "The {title} does not say what this replica lacks. Upgrade it to 0.4.0 or later."
+            );
+            return Vec::from_iter(
+                (*role == Role::Upstream).then_some(("replica_unconfirmed", text)),
+            );
+        };
+        let there = Direction {
+            holder: &format!("The {title}"),
+            owner: "this server",
+            holder_profile: &state.profile,
+            must_be_closed: *role == Role::Replica && self.own.is_closed,
+            coverage: &state.there,
+        };
+        let here = Direction {
+            holder: "This server",
+            owner: &format!("the {title}"),
+            holder_profile: &self.own,
+            must_be_closed: *role != Role::Replica && state.profile.is_closed,
+            coverage: &state.here,
+        };
+        let warnings = [there, here].map(|copy| {
+            [
+                copy.delay(partner.seen),
+                copy.lacks(),
+                copy.fullness(),
+                copy.openness(),
+            ]
+        });
+        warnings.into_iter().flatten().flatten().collect()
+    }
+}
+
+impl Direction<'_> {
+    fn delay(&self, now: u64) -> Option<Warning> {
+        let Self {
+            holder,
+            owner,
+            coverage,
+            ..
+        } = self;
+        if coverage.is_failing {
+            let text = format!(
+                "{holder} can't copy all messages of {owner}. Run 'mles status' on both servers, and fix any problem \
+                 with a disk or a clock."
+            );
+            return Some(("replica_failing", text));
+        }
+        let Some(until) = coverage.until else {
+            let text = format!(
+                "{holder} may lack messages of {owner}. Wait until it has compared all channels."
+            );
+            return Some(("replica_unconfirmed", text));
+        };
+        // A peer's clock that is ahead must not hide a backlog.
+        let lag = now.abs_diff(until);
+        (coverage.backlog > 0 && lag > LAG_MAX).then(|| {
+            let minutes = lag / MINUTE;
+            let text = format!(
+                "{holder} is {minutes} minutes behind {owner}. If that lasts, check the network, and both servers' \
+                 disks and clocks."
+            );
+            ("replica_behind", text)
+        })
+    }
+
+    fn lacks(&self) -> Option<Warning> {
+        let Self {
+            holder,
+            owner,
+            coverage,
+            ..
+        } = self;
+        if coverage.lacking == 0 {
+            return None;
+        }
+        let mut items = Vec::from_iter(coverage.examples.iter().map(describe_lack));
+        if let more @ 1.. = coverage.lacking.saturating_sub(items.len() as u64) {
+            items.push(format!("parts of other channels ({more})"));
+        }
+        let mut text = format!("{holder} lacks data of {owner}: {}.", items.join("; "));
+        let is_payload = |(_, lack): &(Name, Lack)| matches!(lack, Lack::Payload { .. });
+        if coverage.examples.iter().any(is_payload) {
+            text += " Give both servers the same --memory and --max-message.";
+        }
+        if !coverage.examples.iter().all(is_payload) {
+            text += " Give both servers the same --keep.";
+        }
+        Some(("replica_lacking", text))
+    }
+
+    fn fullness(&self) -> Option<Warning> {
+        let Self {
+            holder,
+            owner,
+            holder_profile,
+            ..
+        } = self;
+        holder_profile.is_full.then(|| {
+            let limit = show_size(holder_profile.keep_bytes);
+            let text = format!("{holder} has reached its --keep-bytes of {limit}, so it may lack old messages and files of {owner}. Raise that limit.");
+            ("replica_full", text)
+        })
+    }
+
+    fn openness(&self) -> Option<Warning> {
+        let Self { holder, owner, .. } = self;
+        (self.must_be_closed && !self.holder_profile.is_closed).then(|| {
+            let text = format!("{holder} lets clients without a key read and write the channels of {owner}. Give the replica a key file.");
+            ("replica_open", text)
+        })
+    }
+}
+
+fn describe_lack((channel, lack): &(Name, Lack)) -> String {
+    match lack {
+        Lack::Payload { count: 1, id, size } => {
+            format!("the file {id} ({size} bytes) in '{channel:.80}'")
+        }
+        Lack::Payload { count, id, size } => {
+            format!("{count} files in '{channel:.80}', such as {id} ({size} bytes)")
+        }
+        Lack::Retention => format!("the older messages of '{channel:.80}'"),
+        Lack::Channel => format!("the channel '{channel:.80}'"),
+    }
+}
+
+fn coverage_status(coverage: &Coverage, holder: &Profile) -> CoverageStatus {
+    CoverageStatus {
+        until: coverage.until.map(time),
+        backlog: coverage.backlog,
+        is_failing: coverage.is_failing,
+        is_full: holder.is_full,
+        lacking: coverage.lacking,
+        examples: coverage.examples.iter().map(lack_status).collect(),
+    }
+}
+
+fn lack_status((channel, lack): &(Name, Lack)) -> LackStatus {
+    let because = |reason: &str| LackStatus {
+        channel: channel.to_string(),
+        reason: reason.to_owned(),
+        ..LackStatus::default()
+    };
+    match *lack {
+        Lack::Payload { count, id, size } => LackStatus {
+            files: Some(count),
+            id: Some(id.to_string()),
+            size: Some(size),
+            ..because("payload")
+        },
+        Lack::Retention => because("retention"),
+        Lack::Channel => because("channel"),
+    }
+}

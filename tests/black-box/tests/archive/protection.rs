@@ -1,0 +1,185 @@
+//! What `mles status` and the metrics say about replicas (`spec/replicas.md`).
+
+use black_box::{Pair, Tool, wait_until};
+
+use super::restores::Machine;
+use super::status::problem_in;
+use super::*;
+
+black_box::pairs!(both_servers_name_what_the_replica_lacks);
+
+black_box::shared!(
+    a_replica_is_missed_until_it_is_removed,
+    an_open_and_full_replica_causes_warnings_on_both_servers,
+    an_ordinary_peer_does_not_count_as_protection,
+    the_stored_list_of_replicas_survives_a_restore,
+);
+
+const OPTIONS: &str = "--keep 1y --metrics 127.0.0.1:0";
+
+fn has_sample(server: &Server, sample: &str) -> bool {
+    server
+        .ask_metrics("GET /metrics")
+        .text()
+        .lines()
+        .any(|line| line == sample)
+}
+
+fn copies(site: &Site, server: &Server) -> Value {
+    site.status(server)["archive"]["copies"].take()
+}
+
+fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
+    let [site, spare] = [binary; 2].map(Site::new);
+    let start = || site.launch(OPTIONS).below(&[]).start();
+    let follow = |main: &Server| {
+        spare
+            .launch(OPTIONS)
+            .line("--replica")
+            .below(&[main])
+            .start()
+    };
+    let main = start();
+    let replica = follow(&main);
+    post(&main, BOB, "family", "one");
+    let sent = column(&pages(&main, BOB, "family", ""), "time").remove(0);
+    for (site, server, copy) in [(&site, &main, "there"), (&spare, &replica, "here")] {
+        wait_until(
+            "a confirmation",
+            || copies(site, server),
+            |copies| {
+                copies[0][copy]["until"].as_str() > Some(&sent) && copies[0][copy]["backlog"] == 0
+            },
+        );
+        until("no problems", || {
+            has_sample(server, "mles_replica_problems 0")
+        });
+    }
+    let name = copies(&site, &main)[0]["name"].as_str().unwrap().to_owned();
+    let remove = |main: &Server| {
+        let home = main.home().path().to_str().unwrap();
+        let variables = [
+            ("XDG_DATA_HOME", home),
+            ("MLES_CONFIG", &format!("{home}/mles/mles.toml")),
+        ];
+        Tool::start(binary, &["replica", "remove", &name], &variables).wait()
+    };
+    assert!(mentions(&remove(&main), "still connected"));
+
+    main.stop().assert_code(0);
+    spare.problem(&replica, "replica_away");
+    assert!(
+        spare
+            .control(&replica, "status")
+            .stdout
+            .concat()
+            .contains("our copy   everything up to")
+    );
+    replica.stop().assert_code(0);
+    let main = start();
+    assert!(site.problem(&main, "replica_away").contains(&name));
+    assert!(has_sample(
+        &main,
+        &format!("mles_replica_linked{{name=\"{name}\"}} 0")
+    ));
+    assert!(has_sample(&main, "mles_replica_problems 1"));
+
+    let replica = follow(&main);
+    site.wait_for_end_of(&main, "replica_away");
+    replica.stop().assert_code(0);
+    site.problem(&main, "replica_away");
+    assert!(mentions(&remove(&main), "Removed"));
+    main.stop().assert_code(0);
+    assert_eq!(copies(&site, &start()), serde_json::json!([]));
+}
+
+fn both_servers_name_what_the_replica_lacks(pair: &Pair) {
+    let [site, spare] = [&pair.0, &pair.1].map(Site::new);
+    let main = site.launch(OPTIONS).below(&[]).start();
+    let video = post(&main, BOB, "family", photo("video", 300_000));
+    post(&main, BOB, "garden", "roses");
+    post(&main, BOB, "meter", "17");
+    let options = "--replica --keep family=1y --keep meter=7d --max-message 128KiB";
+    let replica = spare.launch(options).below(&[&main]).start();
+    for (site, server, copy) in [(&site, &main, "there"), (&spare, &replica, "here")] {
+        let read = || copies(site, server)[0][copy].take();
+        wait_until("three lacks", read, |copy| copy["lacking"] == 3);
+        assert_eq!(
+            column(read()["examples"].as_array().unwrap(), "reason"),
+            ["payload", "channel", "retention"]
+        );
+        let text = site.problem(server, "replica_lacking");
+        for part in [
+            &format!("{video} (300000 bytes) in 'family'"),
+            "channel 'garden'",
+            "older messages of 'meter'",
+        ] {
+            assert!(text.contains(part), "{text}");
+        }
+    }
+    let name = &copies(&site, &main)[0]["name"];
+    assert!(has_sample(
+        &main,
+        &format!("mles_replica_lacking_channels{{name={name},copy=\"there\"}} 3")
+    ));
+}
+
+fn an_open_and_full_replica_causes_warnings_on_both_servers(binary: &Binary) {
+    let [site, spare] = [binary; 2].map(Site::new);
+    let main = site.launch(OPTIONS).below(&[]).start();
+    let options = format!(
+        "--replica --keep 1y --keep-bytes 1MiB --history-file {}",
+        spare.file.display()
+    );
+    let replica = Launch::new(binary).line(&options).below(&[&main]).start();
+    (0..3).for_each(|_| drop(post(&main, BOB, "family", photo("dog", 400_000))));
+    for code in ["replica_open", "replica_full"] {
+        assert!(site.problem(&main, code).starts_with("The replica"));
+        assert!(spare.problem(&replica, code).starts_with("This server"));
+    }
+}
+
+fn an_ordinary_peer_does_not_count_as_protection(binary: &Binary) {
+    let [site, other] = [binary; 2].map(Site::new);
+    let main = site.launch(OPTIONS).below(&[]).start();
+    let peer = other.launch(OPTIONS).below(&[&main]).start();
+    super::replicas::wait_for_comparison(&site, &main);
+    let copy = &copies(&site, &main)[0];
+    assert!(copy["role"] == "peer" && copy["there"].is_null(), "{copy}");
+    peer.stop().assert_code(0);
+    until("the peer is forgotten", || {
+        copies(&site, &main)[0].is_null()
+    });
+}
+
+/// A wrong clock has dated the sample in 2100.
+fn the_stored_list_of_replicas_survives_a_restore(binary: &Binary) {
+    let machine = Machine::set_up(binary);
+    let disk = TempDir::new();
+    let file = machine.path("history.db-replicas.json");
+    let status = || {
+        let server = machine.start("");
+        let status: Value = serde_json::from_str(&machine.run("status --json").stdout[0]).unwrap();
+        server.stop().assert_code(0);
+        status
+    };
+    fs::write(&file, "{").unwrap();
+    assert!(problem_in(&status(), "replica_record_failed").is_some());
+
+    fs::write(&file, include_str!("replicas-1.json")).unwrap();
+    let backup = machine.back_up(disk.path());
+    fs::remove_dir_all(machine.path("")).unwrap();
+    machine
+        .run(&format!("restore {}", backup.display()))
+        .assert_code(0);
+    let status = status();
+    assert!(
+        problem_in(&status, "replica_away")
+            .unwrap()
+            .contains("attic-0a1b2c")
+    );
+    assert_eq!(
+        status["archive"]["copies"][0]["seen"],
+        "2100-01-01T00:00:00.000000Z"
+    );
+}

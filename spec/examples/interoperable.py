@@ -146,7 +146,8 @@ def is_authorised(names: str, auth: str | None, key: bytes) -> bool:  # A1, A2
     if auth is None:
         return not key
     expected = f"{siphash(names.encode() + key):016x}"
-    return bool(re.fullmatch("[0-9A-Fa-f]{1,16}", auth)) and hmac.compare_digest(auth.lower().zfill(16), expected)
+    is_hash = isinstance(auth, str) and re.fullmatch("[0-9A-Fa-f]{1,16}", auth)
+    return bool(is_hash) and hmac.compare_digest(auth.lower().zfill(16), expected)
 
 
 async def session(client: ServerConnection, key: bytes) -> None:

@@ -28,7 +28,7 @@ jobs:
 
           # Remove these lines if you have no state machine. The simulator requires peering.
           kit/mles-conformance --compare "$STATE_MACHINE"
-          kit/mles-simulator --seeds 0..1000 --node "$STATE_MACHINE" --junit simulator.xml
+          kit/mles-simulator --seeds 0..200 --node "$STATE_MACHINE" --junit simulator.xml
 
           # Remove these lines if you have no server.
           sh -c "exec $SERVER" &

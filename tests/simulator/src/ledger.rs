@@ -3,17 +3,23 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::plan::{Action, EPOCH, Kind, ReaderSetup, SECOND, SKEW_MAX, Setup, Step, Time, seconds};
+use crate::plan::{Action, EPOCH, Kind, SECOND, SKEW_MAX, Setup, Step, Time};
 
+mod agreement;
 pub(crate) mod archives;
 mod completeness;
 mod damage;
 mod faults;
 mod notices;
+mod owed;
+mod pages;
 pub(crate) mod planted;
 pub(crate) mod protection;
+mod readers;
 mod safety;
 mod sequence;
+
+use readers::{Delivery, Gap, Reader};
 
 pub(crate) const NOTHING_PANICS: &str = "nothing panics";
 
@@ -184,50 +190,6 @@ impl Receipt {
     }
 }
 
-#[derive(Clone)]
-struct Reader {
-    name: String,
-    setup: ReaderSetup,
-    /// The server of its current connection, and the start of that connection.
-    connection: (usize, Time),
-    has_moved: bool,
-    /// Whether its position may contain a date from a wrong clock.
-    has_wrong_date: bool,
-    stubs: Vec<Id>,
-    first_caught_up: Option<Time>,
-    is_caught_up: bool,
-    up_to_date: Vec<UpToDate>,
-    deliveries: Vec<Delivery>,
-    gaps: Vec<Gap>,
-}
-
-#[derive(Clone, Copy)]
-struct Delivery {
-    message: usize,
-    id: Id,
-    date: u64,
-    at: Time,
-    server: usize,
-    connected_at: Time,
-}
-
-/// At the time `at`, a reader has passed everything that a server had before `until`.
-#[derive(Clone, Copy)]
-struct UpToDate {
-    connection: (usize, Time),
-    until: Time,
-    at: Time,
-}
-
-#[derive(Clone)]
-struct Gap {
-    at: Time,
-    /// The number of deliveries before the notice.
-    place: usize,
-    /// The first id of a member's `since`.
-    after: Option<Id>,
-}
-
 /// What a fault destroys.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Amnesia {
@@ -381,132 +343,5 @@ impl<'a> Ledger<'a> {
                 }
             }
         }
-    }
-
-    /// One of the ids that a reader has got.
-    pub(crate) fn pick(&self, reader: usize, choice: usize) -> Option<Id> {
-        let deliveries = &self.readers[reader].deliveries;
-        Some(deliveries[choice.checked_rem(deliveries.len())?].id)
-    }
-
-    pub(crate) fn add_reader(&mut self, name: String, setup: ReaderSetup) -> usize {
-        self.readers.push(Reader {
-            name,
-            setup,
-            connection: (setup.server, 0),
-            has_moved: false,
-            has_wrong_date: false,
-            stubs: Vec::new(),
-            first_caught_up: None,
-            is_caught_up: false,
-            up_to_date: Vec::new(),
-            deliveries: Vec::new(),
-            gaps: Vec::new(),
-        });
-        self.readers.len() - 1
-    }
-
-    /// A reader that reads once.
-    pub(crate) fn add_snapshot(&mut self, setup: ReaderSetup, now: Time) -> usize {
-        let reader = self.add_reader(format!("The reader at {}", seconds(now)), setup);
-        self.connect(reader, setup.server, now);
-        self.catch_up(reader, now);
-        reader
-    }
-
-    pub(crate) fn connect(&mut self, reader: usize, server: usize, now: Time) {
-        let reader = &mut self.readers[reader];
-        (reader.connection, reader.is_caught_up) = ((server, now), false);
-        reader.has_moved |= server != reader.setup.server;
-    }
-
-    /// The reader has reached the end of a replay.
-    pub(crate) fn catch_up(&mut self, reader: usize, now: Time) {
-        self.readers[reader].first_caught_up.get_or_insert(now);
-        self.readers[reader].is_caught_up = true;
-        let connection @ (_, until) = self.readers[reader].connection;
-        self.readers[reader].up_to_date.push(UpToDate {
-            connection,
-            until,
-            at: now,
-        });
-        self.readers[reader].has_wrong_date |= self.has_wrong_clock_at(now)
-            || self.has_wrong_clock_at(self.readers[reader].connection.1);
-    }
-
-    pub(crate) fn deliver(&mut self, reader: usize, at: Time, payload: &[u8], id: Id, date: u64) {
-        let (reader, message) = (
-            &mut self.readers[reader],
-            number_in(payload).expect("only messages are delivered"),
-        );
-        assert!(
-            !payload.ends_with(ALTERED),
-            "Violated: m{message} is delivered with altered bytes"
-        );
-        reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
-        let (server, connected_at) = reader.connection;
-        // Live messages keep the order of their arrival.
-        let receipts = self.messages[message]
-            .copies
-            .iter()
-            .flat_map(|copy| &copy.receipts);
-        let arrival = receipts
-            .filter(|receipt| receipt.server == server)
-            .map(|receipt| receipt.at)
-            .min();
-        if let Some(until) = arrival.filter(|_| reader.is_caught_up) {
-            reader.up_to_date.push(UpToDate {
-                connection: reader.connection,
-                until,
-                at,
-            });
-        }
-        reader.deliveries.push(Delivery {
-            message,
-            id,
-            date,
-            at,
-            server,
-            connected_at,
-        });
-    }
-
-    /// A page shows a message whose payload has expired.
-    pub(crate) fn deliver_stub(&mut self, reader: usize, id: Id) {
-        self.readers[reader].stubs.push(id);
-    }
-
-    pub(crate) fn report_gap(&mut self, reader: usize, at: Time, after: Option<Id>) {
-        let reader = &mut self.readers[reader];
-        reader.gaps.push(Gap {
-            at,
-            place: reader.deliveries.len(),
-            after,
-        });
-    }
-}
-
-impl Reader {
-    /// A violation with what the reader has got.
-    fn violates(&self, property: &'static str, what: String) -> Result<(), Violation> {
-        let mut got = Vec::from_iter(
-            self.deliveries
-                .iter()
-                .map(|delivery| format!("m{}", delivery.message)),
-        );
-        for gap in self.gaps.iter().rev() {
-            got.insert(gap.place, format!("(gap at {})", seconds(gap.at)));
-        }
-        let evidence = format!(
-            "{} ({}) {what}. It got: {}",
-            self.name,
-            self.setup,
-            got.join(" ")
-        );
-        Err(Violation {
-            property,
-            reader: Some(self.setup.kind),
-            evidence,
-        })
     }
 }

@@ -1,0 +1,158 @@
+//! Which messages a reader must get, or else be told of. Each excuse names its exception.
+
+use std::collections::BTreeSet;
+
+use super::{Accepted, Ledger, Message, Reader};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, MILLISECOND, SKEW_MAX, Step, Time};
+
+impl Ledger<'_> {
+    /// Whether a reader must get a message, or else a notice.
+    pub(super) fn is_owed(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let setup = reader.setup;
+        let Some(passed_at) = self
+            .passed_at(reader, message, copy)
+            .or(self.is_owed_anything(reader).then_some(Time::MAX))
+        else {
+            return false;
+        };
+        // Exception 1
+        let is_forgotten = copy
+            .receipts
+            .iter()
+            .all(|receipt| receipt.is_forgotten_at(passed_at));
+        if is_forgotten
+            || reader.starts_after(copy)
+            || message.deleted_at.is_some_and(|at| at <= passed_at)
+        {
+            return false;
+        }
+        // Exception 3: the start of such a member is a date, and clocks differ.
+        let began = reader.first_caught_up.unwrap_or_default();
+        let skew = self
+            .setup
+            .servers
+            .iter()
+            .map(|server| server.skew)
+            .max()
+            .unwrap_or(0);
+        let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
+            || copy.date > EPOCH + began + skew + MILLISECOND;
+        if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
+            return false;
+        }
+        // Any other selection by date affects only a replay, and only its start.
+        let is_replaced = setup.kind == Kind::Pages
+            && self.setup.servers[setup.server].keep[message.channel] == "latest";
+        if self.is_live(reader, copy)
+            || is_after_start && !is_replaced && self.is_within_connection(reader, message, copy)
+        {
+            return true;
+        }
+        // Exception 3: by its date, the message had expired before it was sent.
+        if self.may_trust_wrong_clock
+            && self.setup.servers[setup.server].keep[message.channel] == "1h"
+            && copy.date + HOUR < EPOCH + copy.at()
+        {
+            return false;
+        }
+        let clock_faults = self
+            .steps
+            .iter()
+            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
+        let has_second_fault = clock_faults.count() > 1;
+        // Exception 3: a server that trusts a wrong clock corrects right dates when that error returns.
+        let is_behind = |step: &Step| {
+            step.action == Action::ClockBehind
+                && copy.at() <= step.at + step.lasts
+                && step.at <= passed_at
+        };
+        let may_be_backdated =
+            self.may_trust_wrong_clock && has_second_fault && self.steps.iter().any(is_behind);
+        if setup.key == Key::Guest && may_be_backdated && Some(copy.at()) < self.audit_at {
+            return false;
+        }
+        let has_earlier_position = reader
+            .deliveries
+            .first()
+            .is_some_and(|first| Some(first.at) < self.audit_at);
+        // A member keeps the start of its first replay, and a poller's position follows its messages.
+        let dated_at = if setup.kind == Kind::Poller {
+            passed_at
+        } else {
+            began
+        };
+        let has_wrong_date = reader.has_wrong_date && self.has_wrong_clock_before(dated_at);
+        let has_vague_position = (may_be_backdated
+            || (has_second_fault || self.may_trust_wrong_clock) && has_wrong_date)
+            && (!self.is_auditor(reader)
+                || has_earlier_position && Some(copy.at()) < self.audit_at);
+        match setup.kind {
+            Kind::Everything | Kind::FeedOfNames | Kind::FeedOfPrefix => true,
+            // Exception 3: a position from one wrong clock looks right under the next.
+            Kind::Usual | Kind::Newest | Kind::Poller if has_vague_position => false,
+            // Exception 3
+            Kind::Usual | Kind::Newest => {
+                is_after_start
+                    && !(copy.is_misdated() && self.has_wrong_clock_before(began + SKEW_MAX))
+            }
+            Kind::Poller => !copy.is_misdated() && !self.follows_returned_id(reader, copy),
+            Kind::Pages => self.is_on_pages(reader, message, copy, passed_at < Time::MAX),
+            Kind::SendOnly | Kind::Export => false,
+        }
+    }
+
+    /// When the reader passed the place of a message. It got a later message of that origin then, or it had been
+    /// up to date for a while with a server that had the message.
+    fn passed_at(&self, reader: &Reader, message: &Message, copy: &Accepted) -> Option<Time> {
+        let mut places = self.places_of(reader, message, copy);
+        let next = places
+            .find(|(_, is_later)| *is_later)
+            .map(|(place, _)| reader.deliveries[place].at);
+        let mut proofs = reader.up_to_date.iter();
+        let proof = proofs.find(|proof| {
+            copy.receipts.iter().any(|receipt| {
+                receipt.server == proof.connection.0
+                    && receipt.at < proof.until
+                    && !receipt.is_forgotten_at(proof.at)
+            }) && !self.has_step_at(proof.connection.0, Action::Overlap)
+        });
+        next.into_iter().chain(proof.map(|proof| proof.at)).min()
+    }
+
+    /// Whether a message has arrived at a server while a member without limits on its key was up to date there.
+    fn is_live(&self, reader: &Reader, copy: &Accepted) -> bool {
+        reader.setup.key != Key::Guest
+            && reader.up_to_date.windows(2).any(|span| {
+                let (server, _) = span[0].connection;
+                let first = copy
+                    .receipts
+                    .iter()
+                    .find(|receipt| receipt.server == server);
+                span[0].connection == span[1].connection
+                    && !self.has_step_at(server, Action::Overlap)
+                    && first.is_some_and(|first| (span[0].at..span[1].until).contains(&first.at))
+            })
+    }
+
+    /// Whether one connection has brought the reader both an earlier and a later message of the same origin.
+    fn is_within_connection(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
+        let connections = |is_later| {
+            let places = self
+                .places_of(reader, message, copy)
+                .filter(|(_, other)| *other == is_later);
+            BTreeSet::from_iter(places.map(|(place, _)| reader.deliveries[place].connected_at))
+        };
+        !connections(false).is_disjoint(&connections(true))
+    }
+
+    /// Exception 2: a poller has resumed with the id of a newer message, which its server has lost and got back.
+    fn follows_returned_id(&self, reader: &Reader, copy: &Accepted) -> bool {
+        reader.deliveries.iter().any(|passed| {
+            passed.date >= copy.date
+                && passed.at < reader.connection.1
+                && self
+                    .arrival(reader, passed.message)
+                    .is_none_or(|at| at > passed.at)
+        })
+    }
+}

@@ -221,7 +221,9 @@ impl Upkeep {
                 && let Some((total, mut group)) = pop_largest(&mut groups)
                 && let Some((bytes, channel)) = group.pop()
             {
-                let (freed, work) = free_some(tables, channel, self.size - target, rows)?;
+                // After a part of its messages, another channel may be the largest.
+                let wanted = (self.size - target).min(bytes / 4 + 1);
+                let (freed, work) = free_some(tables, channel, wanted, rows)?;
                 (self.size, rows) = (self.size - freed, rows.saturating_sub(work));
                 let left = if freed > 0 { bytes - freed } else { 0 };
                 if left > 0 {

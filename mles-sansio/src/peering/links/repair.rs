@@ -31,6 +31,9 @@ use supplier::Supplier;
 /// Stands for the rounds in the schedule of rechecks. No channel has this id.
 pub(super) const ROUNDS: GroupId = GroupId::SILENCE;
 
+/// An archive may store a larger payload apart from its message, and lose only the payload.
+const SMALL_PAYLOAD: usize = 16 << 10;
+
 #[derive(Clone, Debug)]
 pub(crate) struct Repair {
     asker: Asker,
@@ -280,6 +283,11 @@ impl Links {
                 state: SyncState::Refused { .. },
                 ..
             }) => true,
+            // V9.3: a join is served from the window, which can have a payload whose file is lost.
+            Some(ChannelSync {
+                state: SyncState::Joined { done: false, .. },
+                ..
+            }) if from == Some(conn) => record.frame.payload.len() > SMALL_PAYLOAD,
             // The other end may have passed the entry's number, with a hole.
             Some(sync) => {
                 from.is_some_and(|from| from != conn)

@@ -123,10 +123,14 @@ impl Channels {
         let result = change(channel);
         self.latest_date = self.latest_date.max(channel.last_ts);
         self.clock = channel.history.changes;
-        match (waited, !channel.waiting.is_empty()) {
-            (false, true) => _ = self.awaiting_history.insert(id),
-            (true, false) => _ = self.awaiting_history.remove(&id),
-            _ => {}
+        let waits = !channel.waiting.is_empty();
+        if waits != waited {
+            channel.history.losses.set_waiting(waits);
+            if waits {
+                self.awaiting_history.insert(id);
+            } else {
+                self.awaiting_history.remove(&id);
+            }
         }
         let weights = [weight, channel.weight()];
         if weights[0] != weights[1] {

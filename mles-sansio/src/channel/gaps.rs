@@ -3,9 +3,10 @@
 use alloc::vec::Vec;
 
 use super::{Channel, Mark, Noticed};
-use crate::api::{EntryId, NodeId, Record};
+use crate::api::{ConnId, EntryId, NodeId, Record};
 use crate::history::log::DeletionLog;
 use crate::wire::envelope::Since;
+use crate::wire::header::announces;
 
 /// A client's request, compared with the window of its channel.
 pub(crate) struct Comparison<'a> {
@@ -33,7 +34,8 @@ pub(crate) struct Comparison<'a> {
 
 impl Comparison<'_> {
     /// Whether the client must be told that messages may be missing.
-    pub(crate) fn has_gap(&self) -> bool {
+    /// `waiter` is its connection, if its replay includes what was evicted during its wait (W1.3).
+    pub(crate) fn has_gap(&self, waiter: Option<ConnId>) -> bool {
         if self.since.is_none() && !self.has_start {
             return false;
         }
@@ -49,7 +51,26 @@ impl Comparison<'_> {
             };
             is_wanted && is_news && !self.is_deleted(mark)
         };
-        self.losses().any(counts) || self.lacks_expired(left_at) || self.is_unplaced() // V2.2, V2.3
+        let is_lost = |mark: &&Mark| waiter.is_none_or(|conn| self.outlasts_wait(mark, conn));
+        let has_loss = self.losses().filter(is_lost).any(counts);
+        has_loss || self.lacks_expired(left_at) || self.is_unplaced() // V2.2, V2.3
+    }
+
+    /// Whether the client lacks more of a loss than the messages that were evicted during its wait.
+    fn outlasts_wait(&self, mark: &Mark, conn: ConnId) -> bool {
+        let Channel {
+            history,
+            waiting,
+            name,
+            ..
+        } = self.channel;
+        let lacks = |id: EntryId, ts| id.server == mark.id().server && self.lacks(id, ts);
+        let mut lost = history.losses.despite_wait();
+        // An eviction can have advanced the date of a later loss.
+        lost.any(|loss| loss.id() == mark.id() || lacks(loss.id(), loss.ts))
+            || waiting.evicted_before(conn).any(|entry| {
+                lacks(entry.id(), entry.ts) && !announces(&entry.frame, &entry.uid, name)
+            })
     }
 
     /// Whether all messages of a loss are deleted (V2.1).

@@ -163,7 +163,7 @@ impl History {
         if !bounds.admits(&entry) {
             if !announces {
                 self.losses
-                    .record_new(Mark::of_entry(&entry, noticed).stamped(stamp)); // V2.1
+                    .record_eviction(Mark::of_entry(&entry, noticed).stamped(stamp)); // V2.1
             }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
@@ -249,7 +249,7 @@ impl History {
         self.changes += 1;
         if MESSAGES.contains(&from) {
             let mark = Mark::of_entry(&oldest.record, noticed).stamped(oldest.stamp);
-            self.losses.record_new(mark); // V2.1
+            self.losses.record_eviction(mark); // V2.1
         }
         Some(self.remove(from, oldest))
     }

@@ -1,5 +1,6 @@
 //! The newest message of each origin that a channel has lost (spec: V2.1).
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
@@ -14,6 +15,8 @@ pub(crate) struct Losses {
     own: Vec<Mark>,
     /// Losses from before the channel was last forgotten, and those that concern all channels.
     pub(crate) inherited: Vec<Mark>,
+    /// While members wait for their replay: the own losses without the evictions of that time (W1.3).
+    despite_wait: Option<Box<Losses>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -82,6 +85,9 @@ impl Losses {
     /// Records a loss, unless a later one of its origin is known.
     #[inline]
     pub(crate) fn record(&mut self, mark: Mark) {
+        if let Some(losses) = &mut self.despite_wait {
+            losses.record(mark);
+        }
         match self.own.iter_mut().rfind(|it| it.origin == mark.origin) {
             Some(known) if known.seq >= mark.seq => *known = known.stamped(mark.stamp),
             Some(known) => *known = mark.stamped(known.stamp),
@@ -91,8 +97,16 @@ impl Losses {
 
     /// The same for a loss that has just occurred. It also advances the date of a later loss, which can be too early if a
     /// peer did not know which messages it lacked (V4.6).
-    #[inline]
     pub(crate) fn record_new(&mut self, mark: Mark) {
+        if let Some(losses) = &mut self.despite_wait {
+            losses.record_new(mark);
+        }
+        self.record_eviction(mark);
+    }
+
+    /// The same for a message that the window has dropped. Waiting members still get that message.
+    #[inline]
+    pub(super) fn record_eviction(&mut self, mark: Mark) {
         match self
             .own
             .iter_mut()
@@ -136,6 +150,22 @@ impl Losses {
         self.own.iter()
     }
 
+    /// The channel has got its first waiting member, or has lost its last one.
+    pub(super) fn set_waiting(&mut self, is_waiting: bool) {
+        self.despite_wait = is_waiting.then(|| {
+            Box::new(Self {
+                own: self.own.clone(),
+                ..Self::default()
+            })
+        });
+    }
+
+    /// The losses that even the member with the longest wait has.
+    pub(super) fn despite_wait(&self) -> impl Iterator<Item = &Mark> {
+        let losses = self.despite_wait.as_deref().unwrap_or(self);
+        losses.own.iter().chain(&self.inherited)
+    }
+
     /// Whether a loss ends with this entry, or with a later one of its origin.
     pub(crate) fn reach(&self, entry: &Entry) -> bool {
         self.iter()
@@ -166,6 +196,11 @@ impl Losses {
         self.own
             .iter_mut()
             .chain(&mut self.inherited)
+            .chain(
+                self.despite_wait
+                    .iter_mut()
+                    .flat_map(|losses| &mut losses.own),
+            )
             .map(|mark| &mut mark.ts)
     }
 }

@@ -69,6 +69,15 @@ impl Waiting {
         self.evicted_after(*before.unwrap_or(&usize::MAX))
     }
 
+    /// The other evicted entries, which are kept only for members that have waited longer.
+    pub(super) fn evicted_before(&self, conn: ConnId) -> impl Iterator<Item = &Record> {
+        self.0.iter().flat_map(move |waits| {
+            let count = waits.members.get(&conn).copied().unwrap_or(usize::MAX);
+            let evicted = waits.evicted.values();
+            evicted.filter_map(move |(before, entry)| entry.as_ref().filter(|_| *before < count))
+        })
+    }
+
     fn evicted_after(&self, count: usize) -> impl Iterator<Item = &Record> {
         let evicted = self.0.iter().flat_map(|waits| waits.evicted.values());
         evicted.filter_map(move |(before, entry)| entry.as_ref().filter(|_| *before >= count))

@@ -231,6 +231,7 @@ impl Plan {
         &mut self,
         cx: &Context,
         channel: &Channel,
+        conn: ConnId,
         session: &Session,
     ) -> Outlook {
         self.repair_start(cx, channel, session);
@@ -278,10 +279,11 @@ impl Plan {
         let overtaken = resumed
             .map(|since| Overtaken::of(cx, channel, since, self.floor, session.hidden_before()));
         let is_overtaken = overtaken.is_some_and(|it| it.latest > it.passed); // V6.6
+        let waiter = (!needs_archive).then_some(conn);
         let outlook = Outlook {
             start,
             overtaken,
-            has_gap: may_read && self.last() != Some(0) && (window.has_gap() || is_overtaken),
+            has_gap: may_read && self.last() != Some(0) && (window.has_gap(waiter) || is_overtaken),
             needs_archive: may_read && needs_archive,
             unknown_id: window.unknown_id(),
             wants_from: if is_resuming {

@@ -50,7 +50,9 @@ impl Sessions {
             cx.out.emit(Output::Send { conn, frames }); // E1.1
         }
         let channel = plan.has_outlook().then(|| cx.channels.get(session.group));
-        let outlook = channel.flatten().map(|it| plan.outlook(cx, it, session));
+        let outlook = channel
+            .flatten()
+            .map(|it| plan.outlook(cx, it, conn, session));
         let outlook: Outlook = outlook.unwrap_or_default();
         // V4.3
         if outlook.needs_archive {

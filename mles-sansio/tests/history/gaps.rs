@@ -216,3 +216,30 @@ fn members_hear_of_losses_after_their_start() {
         assert_eq!(server.take(conn), expected);
     }
 }
+
+#[test]
+fn a_message_that_is_evicted_during_the_wait_is_no_gap() {
+    // V2.2, W1.3
+    for has_earlier_loss in [false, true] {
+        let mut server = Server::new(1);
+        let peer = server.link_above(C);
+        let early = server.join(json!({"start": 0}));
+        server.tell(peer, json!({"channel": ROOM, "have": {}}));
+        if has_earlier_loss {
+            server.report_lost(peer, &record(A, 1, 1));
+        }
+        (2..=3).for_each(|seq| server.forward(peer, &record(A, seq, seq)));
+        let late = server.join(json!({"start": 0}));
+        server.forward(peer, &record(A, 4, 4));
+        server.tell(peer, json!({"channel": ROOM, "done": true}));
+        for (conn, has_gap, messages) in
+            [(early, has_earlier_loss, "a2 a3 a4"), (late, true, "a3 a4")]
+        {
+            assert_eq!(
+                server.envelope_with(conn, "accepted")["gap"] == true,
+                has_gap
+            );
+            assert!(server.take(conn).contains(messages));
+        }
+    }
+}

@@ -41,7 +41,7 @@ const MANY: u64 = 200;
 
 /// With this many planted losses for one kind of reader, the ledger must find this percentage of them.
 const MANY_PLANTED: u64 = 2000;
-const LOSSES_FOUND: f64 = 93.0;
+const LOSSES_FOUND: f64 = 95.0;
 
 /// Simulates servers, disks and clients under faults, and checks what the readers get.
 #[derive(Parser)]

@@ -24,10 +24,13 @@ impl Ledger<'_> {
             };
             for other in auditors().filter(is_compared) {
                 let is_current = |row: &&Delivery| {
-                    keep == "forever" || EPOCH + row.at + 2 * SKEW_MAX < row.date + HOUR
+                    let is_oldest = pages.deliveries.iter().all(|shown| shown.date >= row.date);
+                    keep == "forever"
+                        || EPOCH + row.at + 2 * SKEW_MAX < row.date + HOUR
+                            && !(is_oldest && self.may_expire_early(server, channel))
                 };
                 if other.setup.kind == Kind::Export
-                    && !self.may_fill_archive(Time::MAX)
+                    && !self.may_fill_archive((server, Time::MAX))
                     && let Some(row) = other.deliveries.iter().filter(is_current).find(|row| {
                         !shown.contains(&row.message)
                             && !self.has_notice(pages, &self.messages[row.message])

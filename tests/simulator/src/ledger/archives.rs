@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Id, Ledger, Violation};
-use crate::plan::{Action, CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
+use crate::plan::{CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
 
 /// One channel in the file of a server.
 #[derive(Clone, Default)]
@@ -46,12 +46,8 @@ impl Ledger<'_> {
             .map(|row| row.date)
             .max()
             .filter(|_| keeps[0] == "latest");
-        // Exception 3: a clock that was ahead has made messages expire. Only the daily comparison may bring them back.
-        let may_expire_early = keeps[0] == "1h"
-            && self
-                .steps
-                .iter()
-                .any(|step| step.action == Action::ClockAhead && step.target == own.server);
+        // Exception 3: only the daily comparison may bring such messages back.
+        let may_expire_early = self.may_expire_early(own.server, channel);
         let is_evicted = |kind: usize, id: Id| {
             (self.setup.limits.archive_bytes.is_some()
                 || (keeps[0] == "latest" || may_expire_early) && kind == 1)

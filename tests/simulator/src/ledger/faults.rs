@@ -86,40 +86,52 @@ impl Ledger<'_> {
 
     /// Whether a server could write and read its archive between two times. A writer needs a minute to recover.
     pub(super) fn is_healthy(&self, server: usize, from: Time, until: Time) -> bool {
-        use Action::{Damage, FullDisk, Overlap, SlowDisk, StalledDisk, ToggleKeep};
+        use Action::{FullDisk, Overlap, SlowDisk, StalledDisk, ToggleKeep};
         let mut earlier = self
             .steps
             .iter()
             .filter(|step| step.target == server && step.at <= until);
-        !earlier.any(|step| {
-            matches!(step.action, Damage | ToggleKeep)
+        let is_keep_off = earlier
+            .clone()
+            .filter(|step| step.action == ToggleKeep)
+            .count()
+            % 2
+            == 1;
+        let has_fault = earlier.any(|step| {
+            step.action == ToggleKeep && from <= step.at
                 || matches!(step.action, FullDisk | SlowDisk | StalledDisk | Overlap)
                     && from <= step.at + step.lasts + 61 * SECOND
-        })
+        });
+        !has_fault && !is_keep_off && !self.is_damaged_during(server, from, until)
     }
 
     /// Whether one process has served all clients of a server between two times.
     pub(super) fn has_kept_running(&self, server: usize, from: Time, until: Time) -> bool {
-        use Action::{
-            Crash, Damage, Downgrade, Overlap, PowerCut, Restart, Restore, ToggleKeep, Wipe,
-        };
+        use Action::{Crash, Downgrade, Overlap, PowerCut, Restart, Restore, ToggleKeep, Wipe};
         let mut earlier = self
             .steps
             .iter()
             .filter(|step| step.target == server && step.at <= until);
-        !earlier.any(|step| {
-            step.action == Damage
-                || step.action == Overlap && from <= step.at + step.lasts + SECOND
-                || matches!(
-                    step.action,
-                    Crash | Downgrade | PowerCut | Restart | Restore | ToggleKeep | Wipe
-                ) && from <= step.at
-        })
+        !self.is_damaged_during(server, from, until)
+            && !earlier.any(|step| {
+                step.action == Overlap && from <= step.at + step.lasts + SECOND
+                    || matches!(
+                        step.action,
+                        Crash | Downgrade | PowerCut | Restart | Restore | ToggleKeep | Wipe
+                    ) && from <= step.at
+            })
     }
 
     pub(super) fn has_wrong_clock_before(&self, time: Time) -> bool {
         let mut earlier = self.steps.iter().filter(|step| step.at <= time);
         earlier.any(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind))
+    }
+
+    pub(super) fn has_clock_error_above(&self, error: Time) -> bool {
+        self.steps.iter().any(|step| {
+            matches!(step.action, Action::ClockAhead | Action::ClockBehind)
+                && step.clock_error() > error
+        })
     }
 
     pub(super) fn has_wrong_clock_at(&self, time: Time) -> bool {
@@ -231,6 +243,12 @@ impl Ledger<'_> {
         if HOUR < now && !receipts.any(is_recent) {
             self.long_downtimes.push(server);
         }
+    }
+
+    /// Exception 3: whether a clock that was ahead may have made recent messages expire.
+    pub(super) fn may_expire_early(&self, server: usize, channel: usize) -> bool {
+        self.setup.servers[server].keep[channel] == "1h"
+            && self.has_step_at(server, Action::ClockAhead)
     }
 
     /// Whether a server's settings let nothing of a channel expire in a run.

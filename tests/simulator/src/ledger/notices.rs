@@ -78,29 +78,17 @@ impl Ledger<'_> {
         let may_forget_channel = self.setup.limits.history_bytes < 1 << 20;
         may_forget_channel
             || self.may_evict(reader)
-                && (self.knows_only_newest_loss(reader, gap)
-                    || self.follows_forgotten_run(reader, gap))
+                && (self.knows_only_newest_loss(reader) || self.follows_forgotten_run(reader, gap))
     }
 
     /// Unless an archive has them, a server does not know whether messages preceded an evicted one.
-    fn knows_only_newest_loss(&self, reader: &Reader, gap: &Gap) -> bool {
-        // A joiner still gets a message that is evicted while it waits for a peer, or for the refill of the window.
-        let has_waited = reader.deliveries.iter().any(|delivery| {
-            let mut copies = self.messages[delivery.message].copies.iter();
-            copies.any(|copy| (delivery.connected_at..gap.at).contains(&copy.at()))
-        });
-        let is_at_start = reader.gaps.iter().all(|gap| gap.place == 0);
-        match self.setup.servers[reader.setup.server].keep[reader.setup.channel] {
-            "" => is_at_start && !self.is_single(),
-            "latest" => {
-                self.setup.limits.channel_bytes < self.bytes as u64
-                    || is_at_start && (!self.is_single() || has_waited)
-            }
-            _ => false,
-        }
+    fn knows_only_newest_loss(&self, reader: &Reader) -> bool {
+        let limit = self.setup.limits.channel_bytes;
+        self.setup.servers[reader.setup.server].keep[reader.setup.channel] == "latest"
+            && limit < self.bytes as u64
     }
 
-    /// A member resumes with an announcement of an earlier run that has left no message on the channel.
+    /// A member resumes with an announcement of an earlier run that has left no later message on the channel (V2.3).
     fn follows_forgotten_run(&self, reader: &Reader, gap: &Gap) -> bool {
         let is_left = |it: &&Message| it.channel == reader.setup.channel && !it.may_be_deleted();
         let mut left = self
@@ -116,7 +104,8 @@ impl Ledger<'_> {
         let mut earlier = self.steps.iter().filter(|step| step.at < gap.at);
         earlier.any(|step| step.action == Action::Restart && step.target == reader.setup.server)
             && gap.after.is_some_and(|id| {
-                copies.all(|copy| copy.id != id) && left.all(|copy| copy.id.origin != id.origin)
+                copies.all(|copy| copy.id != id)
+                    && left.all(|copy| copy.id.origin != id.origin || copy.id < id)
             })
     }
 }

@@ -1,6 +1,7 @@
 //! Which messages a reader must get, or else be told of. Each excuse names its exception.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::{Accepted, Ledger, Message, Reader};
 use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, MILLISECOND, SKEW_MAX, Step, Time};
@@ -9,8 +10,12 @@ impl Ledger<'_> {
     /// Whether a reader must get a message, or else a notice.
     pub(super) fn is_owed(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
         let setup = reader.setup;
-        let Some(passed_at) = self
-            .passed_at(reader, message, copy)
+        if setup.kind == Kind::Pages && self.is_served_later(reader, copy) {
+            return true;
+        }
+        let proven_at = self.passed_at(reader, message, copy);
+        let Some(passed_at) = proven_at
+            .or((setup.kind == Kind::Pages).then_some(reader.connection.1))
             .or(self.is_owed_anything(reader).then_some(Time::MAX))
         else {
             return false;
@@ -19,7 +24,8 @@ impl Ledger<'_> {
         let is_forgotten = copy
             .receipts
             .iter()
-            .all(|receipt| receipt.is_forgotten_at(passed_at));
+            .all(|receipt| receipt.is_forgotten_at(passed_at))
+            && !(setup.kind == Kind::Pages && self.has_survived(reader, copy));
         if is_forgotten
             || reader.starts_after(copy)
             || message.deleted_at.is_some_and(|at| at <= passed_at)
@@ -81,7 +87,15 @@ impl Ledger<'_> {
         } else {
             began
         };
-        let has_wrong_date = reader.has_wrong_date && self.has_wrong_clock_before(dated_at);
+        // A start that is too early hides nothing, and dates that are far ahead stay on their server (S2.5).
+        let may_start_late = self.steps.iter().any(|step| {
+            step.action == Action::ClockAhead
+                && step.at <= began
+                && (step.target == setup.server || reader.has_moved)
+        });
+        let has_wrong_date = reader.has_wrong_date
+            && self.has_wrong_clock_before(dated_at)
+            && (may_start_late || self.may_trust_wrong_clock || setup.kind == Kind::Poller);
         let has_vague_position = (may_be_backdated
             || (has_second_fault || self.may_trust_wrong_clock) && has_wrong_date)
             && (!self.is_auditor(reader)
@@ -96,7 +110,7 @@ impl Ledger<'_> {
                     && !(copy.is_misdated() && self.has_wrong_clock_before(began + SKEW_MAX))
             }
             Kind::Poller => !copy.is_misdated() && !self.follows_returned_id(reader, copy),
-            Kind::Pages => self.is_on_pages(reader, message, copy, passed_at < Time::MAX),
+            Kind::Pages => self.is_on_pages(reader, message, copy, proven_at.is_some()),
             Kind::SendOnly | Kind::Export => false,
         }
     }
@@ -119,19 +133,28 @@ impl Ledger<'_> {
         next.into_iter().chain(proof.map(|proof| proof.at)).min()
     }
 
-    /// Whether a message has arrived at a server while a member without limits on its key was up to date there.
+    /// Whether a message has arrived at a server while a reader without limits on its key was up to date there.
     fn is_live(&self, reader: &Reader, copy: &Accepted) -> bool {
-        reader.setup.key != Key::Guest
-            && reader.up_to_date.windows(2).any(|span| {
-                let (server, _) = span[0].connection;
-                let first = copy
-                    .receipts
-                    .iter()
-                    .find(|receipt| receipt.server == server);
-                span[0].connection == span[1].connection
-                    && !self.has_step_at(server, Action::Overlap)
-                    && first.is_some_and(|first| (span[0].at..span[1].until).contains(&first.at))
-            })
+        let arrives_during = |server: usize, times: Range<Time>| {
+            let first = copy
+                .receipts
+                .iter()
+                .find(|receipt| receipt.server == server);
+            !self.has_step_at(server, Action::Overlap)
+                && first.is_some_and(|first| times.contains(&first.at))
+        };
+        let is_between_proofs = reader.up_to_date.windows(2).any(|span| {
+            span[0].connection == span[1].connection
+                && arrives_during(span[0].connection.0, span[0].at..span[1].until)
+        });
+        // A member's last connection lasts until the end of the audit.
+        let stays = reader.setup.kind.is_member() && self.is_owed_anything(reader);
+        let mut proofs = reader.up_to_date.iter();
+        let is_on_last_connection = stays
+            && proofs
+                .find(|proof| proof.connection == reader.connection)
+                .is_some_and(|proof| arrives_during(reader.connection.0, proof.at..Time::MAX));
+        reader.setup.key != Key::Guest && (is_between_proofs || is_on_last_connection)
     }
 
     /// Whether one connection has brought the reader both an earlier and a later message of the same origin.

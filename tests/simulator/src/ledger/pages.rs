@@ -1,10 +1,13 @@
 //! Promise 5: which messages the pages must show, or else mark as missing.
 
 use super::{Accepted, Delivery, Ledger, Message, Reader, Receipt};
-use crate::plan::{Action, EPOCH, HOUR, SKEW_MAX, Step, Time};
+use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
+
+/// No announcement costs more in a window, in bytes.
+const ANNOUNCEMENT: usize = 120;
 
 impl Ledger<'_> {
-    /// Pages end where the retention does, and show a hole only before a message.
+    /// Pages end where the retention does. They show all that the server has, but a hole only before a message.
     pub(super) fn is_on_pages(
         &self,
         pages: &Reader,
@@ -12,112 +15,281 @@ impl Ledger<'_> {
         copy: &Accepted,
         has_arrived: bool,
     ) -> bool {
+        let is_stored = self.is_in_archive(pages, copy);
+        let is_due = if self.retention(pages) == "latest" {
+            is_stored
+                && self.count_later(pages, copy) == 0
+                && !self.may_fill_archive(pages.connection)
+                && !self.has_wrong_clock_before(pages.connection.1)
+        } else {
+            (is_stored || self.has_visible_place(pages, message, copy, has_arrived))
+                && !self.may_have_expired(pages, copy)
+        };
+        is_due || self.is_in_window(pages, message, copy)
+    }
+
+    /// Whether a later reader proves that the server had a message when it served the pages. The same process has
+    /// replayed the message, and cannot have got it back in between.
+    pub(super) fn is_served_later(&self, pages: &Reader, copy: &Accepted) -> bool {
         let (server, read_at) = pages.connection;
-        let keep = self.setup.servers[server].keep[message.channel];
-        let is_ahead = |step: &Step| {
-            (step.action, step.target) == (Action::ClockAhead, server) && step.at <= read_at
+        let Some(receipt) = copy
+            .receipts
+            .iter()
+            .rfind(|receipt| receipt.server == server)
+        else {
+            return false;
+        };
+        let keep = self.retention(pages);
+        let is_readable = self.is_healthy(server, read_at, read_at)
+            || keep.is_empty() && self.has_kept_running(server, receipt.at, read_at);
+        let is_retained = match keep {
+            "latest" => {
+                pages.deliveries.iter().all(|other| other.date < copy.date) && !copy.is_misdated()
+            }
+            _ => !self.may_have_expired(pages, copy),
         };
         // Exception 3
-        let may_be_old = Some(copy.at()) < self.audit_at
+        let may_be_hidden = pages.setup.key == Key::Guest
+            && (copy.date < EPOCH + GUEST_FROM || self.has_wrong_clock_before(read_at));
+        if receipt.at >= read_at || !is_readable || !is_retained || may_be_hidden {
+            return false;
+        }
+        self.deliveries_beside(pages, copy).any(|later| {
+            read_at <= later.connected_at
+                && self.has_kept_running(server, read_at, later.at)
+                && (keep.is_empty() || !self.has_copies(server, later.at))
+        })
+    }
+
+    /// Whether another reader shows that a message has survived the faults before some pages.
+    pub(super) fn has_survived(&self, pages: &Reader, copy: &Accepted) -> bool {
+        use Action::{Crash, Damage, PowerCut, Restore, Wipe};
+        let (server, read_at) = pages.connection;
+        self.deliveries_beside(pages, copy).any(|other| {
+            let span = other.connected_at.min(read_at)..=other.at.max(read_at);
+            let has_fault = self.steps.iter().any(|step| {
+                matches!(step.action, Crash | Damage | PowerCut | Restore | Wipe)
+                    && step.target == server
+                    && span.contains(&step.at)
+            });
+            !has_fault && (other.at < read_at || self.is_single())
+        })
+    }
+
+    /// The deliveries of a message by the server of some pages. An export does not count, because it also shows rows
+    /// that the window has evicted.
+    fn deliveries_beside(
+        &self,
+        pages: &Reader,
+        copy: &Accepted,
+    ) -> impl Iterator<Item = &Delivery> {
+        let others = self
+            .readers
+            .iter()
+            .filter(|other| other.setup.kind != Kind::Export);
+        others.flat_map(|other| &other.deliveries).filter(|other| {
+            (other.id, other.server) == (copy.id, pages.setup.server)
+                && self.channel_of(other.message) == pages.setup.channel
+        })
+    }
+
+    fn retention(&self, pages: &Reader) -> &str {
+        self.setup.servers[pages.setup.server].keep[pages.setup.channel]
+    }
+
+    fn may_have_expired(&self, pages: &Reader, copy: &Accepted) -> bool {
+        !self.retention(pages).is_empty()
+            && (self.may_have_been_displaced(pages, copy) || self.may_be_too_old(pages, copy))
+    }
+
+    /// Whether a message is older than its retention, or looks so under a wrong clock (exception 3).
+    fn may_be_too_old(&self, pages: &Reader, copy: &Accepted) -> bool {
+        match self.retention(pages) {
+            "1h" => {
+                self.may_look_old(pages, copy)
+                    || copy.at() + HOUR < pages.connection.1 + 2 * SKEW_MAX
+            }
+            "1y" => {
+                self.may_look_old(pages, copy)
+                    && self.has_clock_error_above(300 * 24 * HOUR)
+                    && (self.may_trust_wrong_clock || !self.is_auditor(pages))
+            }
+            // L1.3: a start cannot tell a clock that is months ahead from a long downtime.
+            "" => {
+                self.may_look_old(pages, copy)
+                    && self.has_clock_error_above(30 * 24 * HOUR)
+                    && !self.has_kept_running(pages.setup.server, copy.at(), pages.connection.1)
+            }
+            _ => false,
+        }
+    }
+
+    fn may_look_old(&self, pages: &Reader, copy: &Accepted) -> bool {
+        let (server, read_at) = pages.connection;
+        let was_ahead = self.steps.iter().any(|step| {
+            (step.action, step.target) == (Action::ClockAhead, server) && step.at <= read_at
+        });
+        Some(copy.at()) < self.audit_at
             && (self.may_trust_wrong_clock && self.has_wrong_clock_before(read_at)
                 || copy.is_misdated()
-                || self.steps.iter().any(is_ahead));
-        let may_have_expired = match keep {
-            "" => false,
-            "latest" => true,
-            _ if self.may_have_been_displaced(pages, copy) => true,
-            "1h" => may_be_old || copy.at() + HOUR < read_at + 2 * SKEW_MAX,
-            _ => {
-                may_be_old
-                    && (self.may_trust_wrong_clock || !self.is_auditor(pages) && keep == "1y")
-            }
-        };
+                || was_ahead)
+    }
+
+    /// Whether the pages contain a message after the hole that the loss of this one would leave.
+    fn has_visible_place(
+        &self,
+        pages: &Reader,
+        message: &Message,
+        copy: &Accepted,
+        has_arrived: bool,
+    ) -> bool {
+        let (server, read_at) = pages.connection;
+        // Exception 3: an archive places its holes by their dates.
+        if !self.retention(pages).is_empty()
+            && self.may_trust_wrong_clock
+            && self.may_look_old(pages, copy)
+        {
+            return false;
+        }
         // A hole is shown at its end, which can be the origin's last message.
-        let of_channel = self
-            .messages
-            .iter()
-            .filter(|other| other.channel == message.channel)
-            .flat_map(|other| &other.copies);
-        let of_origin =
-            of_channel.filter(|other| other.id.origin == copy.id.origin && other.at() <= read_at);
+        let of_origin = self.accepted_until(read_at).filter(|(other, accepted)| {
+            other.channel == message.channel && accepted.id.origin == copy.id.origin
+        });
         let end = if self.is_auditor(pages) {
             copy.date
         } else {
-            of_origin.fold(copy.date, |end, other| end.max(other.date))
+            of_origin.fold(copy.date, |end, (_, other)| end.max(other.date))
         };
         let is_later =
             |last: &Delivery| (end + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
         // The loss of a failed disk ends only when the disk works again (V2.5).
         let has_end = has_arrived && self.is_healthy(server, copy.at(), read_at);
-        let has_later = self
-            .places_of(pages, message, copy)
+        self.places_of(pages, message, copy)
             .any(|(_, is_later)| is_later)
             || (has_end || self.is_auditor(pages))
                 && !copy.is_misdated()
-                && pages.deliveries.last().is_some_and(is_later);
-        let is_stored = copy.receipts.iter().any(|receipt| {
+                && pages.deliveries.last().is_some_and(is_later)
+    }
+
+    /// Whether the server has archived a message, and can still read it.
+    fn is_in_archive(&self, pages: &Reader, copy: &Accepted) -> bool {
+        let (server, read_at) = pages.connection;
+        copy.receipts.iter().any(|receipt| {
+            let saved_at = read_at.min(receipt.at + 3 * SECOND);
+            let is_saved = receipt.is_kept
+                && self.bytes_until(saved_at) < self.backlog_limit()
+                && self.is_healthy(server, receipt.at, saved_at);
+            let is_readable = self.is_healthy(server, read_at, read_at)
+                || self.has_kept_running(server, receipt.at, read_at);
             receipt.server == server
                 && receipt.at < read_at
                 && !receipt.is_forgotten_at(read_at)
-                && receipt.is_kept
-                && self.bytes < self.backlog_limit()
-                && self.is_healthy(server, receipt.at, read_at)
-        });
-        !may_have_expired && (has_later || is_stored) || self.is_newest(pages, message, copy)
+                && !self.is_damaged_during(server, receipt.at, read_at)
+                && (is_saved || receipt.is_promised && self.is_healthy(server, read_at, read_at))
+                && is_readable
+        })
     }
 
-    /// Whether a message is the newest one that the server of some pages has, and nothing can have removed it.
-    fn is_newest(&self, pages: &Reader, message: &Message, copy: &Accepted) -> bool {
+    /// Whether a message has reached the server's window, and nothing can have removed it.
+    fn is_in_window(&self, pages: &Reader, message: &Message, copy: &Accepted) -> bool {
         let (server, read_at) = pages.connection;
         let is_there = |receipt: &Receipt| receipt.server == server && receipt.at < read_at;
         let Some(receipt) = copy.receipts.iter().rfind(|receipt| is_there(receipt)) else {
             return false;
         };
-        let mut others = self
-            .messages
-            .iter()
-            .filter(|other| other.channel == message.channel)
-            .flat_map(|other| &other.copies);
         let is_in_audit = self.audit_at.is_some_and(|at| at <= copy.at());
-        let is_later = |other: &Accepted| {
-            other.id != copy.id
-                && other.at() <= read_at
-                && (self.has_copies(server, read_at) || other.receipts.iter().any(is_there))
-                && (other.at() > copy.at()
-                    || other.date >= copy.date && !(is_in_audit && other.is_misdated()))
-        };
-        let limits = self.setup.limits;
-        let keep = self.setup.servers[server].keep[message.channel];
+        let later = self.count_later(pages, copy);
+        let (limits, keep) = (self.setup.limits, self.retention(pages));
+        let places = if keep == "latest" { 1 } else { limits.window };
+        let has_place = later == 0
+            || later < places
+                && self.fits_channel(message.channel, read_at)
+                && !self.has_wrong_clock_before(read_at)
+                && (keep.is_empty() || !self.may_fill_archive(pages.connection));
         let is_safe = (self.is_healthy(server, receipt.at, read_at)
             || self.has_kept_running(server, receipt.at, read_at))
             && !receipt.is_forgotten_at(read_at)
-            && (!matches!(keep, "1h" | "1y") || !self.has_wrong_clock_before(read_at))
-            && (keep.is_empty() || !self.may_fill_archive(read_at))
+            && !self.may_be_too_old(pages, copy)
+            && (keep.is_empty() || !self.may_fill_archive(pages.connection))
             && (message.bytes < 1000 || limits.channel_bytes > 1 << 20);
-        let has_room = limits.history_bytes > 1 << 20
-            || is_in_audit && !keep.is_empty() && !self.may_fill_archive(read_at);
-        (is_in_audit || is_safe)
-            && has_room
-            && read_at < receipt.at + HOUR / 4
-            && !others.any(is_later)
+        let has_room = self.fits_history(read_at)
+            || is_in_audit && !keep.is_empty() && !self.may_fill_archive(pages.connection);
+        (is_in_audit || is_safe) && has_place && has_room && read_at < receipt.at + HOUR / 4
     }
 
-    pub(super) fn may_fill_archive(&self, time: Time) -> bool {
-        let size = |message: &Message| {
-            message.bytes
-                * message
-                    .copies
-                    .iter()
-                    .filter(|copy| copy.at() <= time)
-                    .count()
+    /// The number of messages that may follow one on the server of some pages.
+    fn count_later(&self, pages: &Reader, copy: &Accepted) -> usize {
+        let (server, read_at) = pages.connection;
+        let is_in_audit = self.audit_at.is_some_and(|at| at <= copy.at());
+        let is_there = |receipt: &Receipt| receipt.server == server && receipt.at <= read_at;
+        let later = self.accepted_until(read_at).filter(|(message, other)| {
+            message.channel == pages.setup.channel
+                && other.id != copy.id
+                && (self.has_copies(server, read_at) || other.receipts.iter().any(is_there))
+                && (other.at() > copy.at()
+                    || other.date >= copy.date && !(is_in_audit && other.is_misdated()))
+        });
+        later.count()
+    }
+
+    fn accepted_until(&self, time: Time) -> impl Iterator<Item = (&Message, &Accepted)> {
+        let all = self
+            .messages
+            .iter()
+            .flat_map(|message| message.copies.iter().map(move |copy| (message, copy)));
+        all.filter(move |(_, copy)| copy.at() <= time)
+    }
+
+    fn bytes_until(&self, time: Time) -> usize {
+        self.accepted_until(time)
+            .map(|(message, _)| message.bytes)
+            .sum()
+    }
+
+    /// The audit adds a member for each server and channel.
+    fn announcement_bytes(&self) -> usize {
+        (self.setup.members.len() + self.setup.servers.len()) * ANNOUNCEMENT
+    }
+
+    /// Whether all entries of a channel up to a time are within its limit on bytes (M3.6).
+    fn fits_channel(&self, channel: usize, time: Time) -> bool {
+        let own = self
+            .accepted_until(time)
+            .filter(|(message, _)| message.channel == channel);
+        let bytes: usize = own.map(|(message, _)| message.bytes).sum();
+        (bytes + self.announcement_bytes()) as u64 <= self.setup.limits.channel_bytes
+    }
+
+    /// Whether all windows together are within their limit (M3.7). Channels and links have a cost too, and replays
+    /// hold evicted entries.
+    fn fits_history(&self, time: Time) -> bool {
+        let limits = self.setup.limits;
+        let fixed = 1100 + 600 * self.setup.servers.len() + self.announcement_bytes();
+        let cost = |channel| {
+            let own = self
+                .accepted_until(time)
+                .filter(|(message, _)| message.channel == channel);
+            let mut sizes = Vec::from_iter(own.map(|(message, _)| message.bytes));
+            sizes.sort_unstable();
+            fixed + 3 * sizes.iter().rev().take(limits.window).sum::<usize>()
         };
+        (0..self.setup.channels).map(cost).sum::<usize>() as u64 <= limits.history_bytes
+    }
+
+    /// Whether the kept channels of a server may have exceeded their limit up to a time.
+    pub(super) fn may_fill_archive(&self, (server, time): (usize, Time)) -> bool {
+        let keep = &self.setup.servers[server].keep;
+        let kept = self
+            .accepted_until(time)
+            .filter(|(message, _)| !keep[message.channel].is_empty());
         let limit = self.setup.limits.archive_bytes;
-        limit.is_some_and(|limit| self.messages.iter().map(size).sum::<usize>() as u64 > limit)
+        limit
+            .is_some_and(|limit| kept.map(|(message, _)| message.bytes as u64).sum::<u64>() > limit)
     }
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        self.may_fill_archive(reader.connection.1)
+        self.may_fill_archive(reader.connection)
             && (copy.is_misdated() || reader.deliveries.iter().all(|it| it.date >= copy.date))
     }
 }

@@ -283,7 +283,7 @@ impl Links {
                 state: SyncState::Refused { .. },
                 ..
             }) => true,
-            // V9.3: a join is served from the window, which can have a payload whose file is lost.
+            // V9.12: a join is served from the window, which can have a payload whose file is lost.
             Some(ChannelSync {
                 state: SyncState::Joined { done: false, .. },
                 ..

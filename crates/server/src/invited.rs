@@ -88,9 +88,10 @@ impl State {
                 "settings_copy_conflict",
                 format!(
                     "The main server has lost its data or was restored from an older backup, so the replica {name} keeps its \
-                     previous copy of the settings and keys. To return to that copy, run 'mles backup' on the replica \
-                     and 'mles restore --revive-keys' on the main server. To discard the copy, run 'mles replica \
-                     overwrite {name}' on the main server."
+                     previous copy of the settings and keys, and misses new revocations. If the main server's keys are right, \
+                     run 'mles replica overwrite {name}' there to discard the copy. To return to the copy, run 'mles \
+                     backup' on the replica and 'mles restore --revive-keys' on the main server, and repeat your \
+                     latest revocations."
                 ),
             ),
         })

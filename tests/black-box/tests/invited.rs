@@ -21,6 +21,11 @@ black_box::shared!(
     the_status_shows_only_what_the_replica_has_stored,
     an_older_or_empty_main_server_does_not_overwrite_the_copy,
     the_replica_follows_a_new_certificate_but_not_another_server,
+    a_takeover_from_an_older_backup_loses_nothing_silently,
+    undoing_an_erase_keeps_the_replica_current,
+    a_new_invitation_does_not_shorten_the_archive,
+    a_backup_names_what_the_replica_lacks,
+    a_copy_with_wrong_names_is_not_saved,
     a_small_machine_gets_warnings,
     errors_change_nothing,
     the_peer_key_of_a_network_is_not_replaced,
@@ -74,14 +79,16 @@ fn a_restored_main_server_has_everything_and_keeps_its_replica(binary: &Binary) 
     assert!(may_post(&server, &bob, "before the replica"));
     let (spare, _replica) = main.add_replica("spare");
     main.output("revoke bob");
-    main.wait_for_copy("spare", "current");
-    spare.wait_for_message("before the replica");
+    main.wait_until_protected();
     let identity = |server: &Server| (fingerprint(server), server.get("/push-key").body);
     let before = identity(&server);
 
     let port = main.destroy(server);
     let new = Machine::empty(binary);
-    new.output(&format!("restore {}", spare.back_up()));
+    let saved = spare.try_backup();
+    assert_says(&saved, 0, "contains all archived messages up to 2");
+    let restored = new.run(&format!("restore {}", saved.stdout[0]));
+    assert_says(&restored, 0, "'mles replica remove spare' before");
     let server = new.start_on(port);
     assert_eq!(identity(&server), before);
     assert!(archive(&server, &alice).contains("before the replica"));
@@ -101,7 +108,7 @@ fn the_replica_becomes_the_main_server(binary: &Binary) {
     main.output("revoke bob");
     let (spare, replica) = main.add_replica("spare");
     assert!(may_post(&server, &alice, "holiday"));
-    spare.wait_for_message("holiday");
+    main.wait_until_protected();
     replica.assert_refuses(header("stranger", "family"), 4001);
     assert!(!may_post(&replica, &alice, "not here"));
     assert_eq!(replica.get("/mles/family/messages?before=now").status, 401);
@@ -112,6 +119,7 @@ fn the_replica_becomes_the_main_server(binary: &Binary) {
     replica.stop().assert_code(0);
     let restored = spare.run(&format!("restore {}", spare.back_up()));
     assert_says(&restored, 0, "is now the main server");
+    assert!(!restored.stderr.concat().contains("the backup lacks"));
     let server = spare.start_on(port);
     assert!(archive(&server, &alice).contains("holiday"));
     assert!(!may_post(&server, &bob, "revoked"));
@@ -125,7 +133,9 @@ fn a_removed_replica_loses_its_access_and_another_keeps_it(binary: &Binary) {
     let (sold, sold_server) = main.add_replica("sold");
     let (kept, _kept_server) = main.add_replica("kept");
     main.wait_for_output("status --json", r#""links":2"#);
-    assert_says(&main.run("replica remove sold"), 0, "still contains");
+    let removed = main.run("replica remove sold");
+    assert_says(&removed, 0, "still contains");
+    assert_says(&removed, 0, "replica-peer.key' to any other peer");
     assert!(may_post(&server, &alice, "after the removal"));
     kept.wait_for_message("after the removal");
     main.wait_for_copy("kept", "current");
@@ -202,17 +212,20 @@ fn the_status_shows_only_what_the_replica_has_stored(binary: &Binary) {
     fs::create_dir(&copy).unwrap();
     let _replica = spare.start_on(0);
     main.wait_for_output("status", "history.db-main-copy");
-    assert_says(
-        &spare.run(&format!("backup {}", spare.path("b").display())),
-        3,
-        "has no copy",
-    );
+    assert_says(&spare.try_backup(), 3, "has no copy");
     fs::remove_dir(&copy).unwrap();
     main.wait_for_copy("spare", "current");
 
+    let push_key = main.read("push.key");
+    fs::remove_file(main.path("push.key")).unwrap();
+    spare.wait_for_output("status", "push.key is missing");
+    assert!(spare.read("history.db-main-copy").contains(&push_key));
+    fs::write(main.path("replica-peer.key"), "").unwrap();
+    main.wait_for_output("status", "replica-peer.key is empty");
+
     let keys = main.read("keys");
     fs::remove_file(main.path("keys")).unwrap();
-    spare.wait_for_output("status", "on the main server");
+    spare.wait_for_output("status", "/keys'");
     assert_eq!(main.status()["settings_copies"][0]["state"], "failed");
     assert!(spare.read("history.db-main-copy").contains(&keys));
 }
@@ -257,12 +270,12 @@ fn an_older_or_empty_main_server_does_not_overwrite_the_copy(binary: &Binary) {
     assert!(!knows_bob());
 
     // The data directory is wiped while the server runs.
-    let push_key = main.read("push.key");
-    for name in ["replica-receipts.json", "push.key"] {
+    let certificate = main.read("local.pem");
+    for name in ["replica-receipts.json", "local.pem"] {
         fs::remove_file(main.path(name)).unwrap();
     }
     main.wait_for_copy("spare", "conflict");
-    assert!(spare.read("history.db-main-copy").contains(&push_key));
+    assert!(spare.read("history.db-main-copy").contains(&certificate));
 }
 
 fn the_replica_follows_a_new_certificate_but_not_another_server(binary: &Binary) {
@@ -286,6 +299,111 @@ fn the_replica_follows_a_new_certificate_but_not_another_server(binary: &Binary)
     let replica = spare.start_on(0);
     replica.wait_for_warning(&["does not know this invitation"]);
     replica.wait_for_warning(&["another fingerprint"]);
+}
+
+fn a_takeover_from_an_older_backup_loses_nothing_silently(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (server, alice) = main.start_main();
+    main.output(INVITE_BOB);
+    let (spare, replica) = main.add_replica("spare");
+    let older = spare.back_up();
+    main.output("revoke bob");
+    assert!(may_post(&server, &alice, "after the backup"));
+    main.wait_until_protected();
+    let port = main.destroy(server);
+    replica.stop().assert_code(0);
+
+    assert_says(
+        &spare.run(&format!("restore {older}")),
+        1,
+        "differs from the backup",
+    );
+    let forced = spare.run(&format!("restore {older} --revive-keys"));
+    assert_says(&forced, 0, "messages that the backup lacks");
+    let note = forced
+        .stderr
+        .iter()
+        .find(|line| line.contains("previous files"));
+    let previous = note.unwrap().split('\'').nth(1).unwrap();
+    spare.output(&format!("restore {previous}"));
+    assert!(archive(&spare.start_on(port), &alice).contains("after the backup"));
+}
+
+fn undoing_an_erase_keeps_the_replica_current(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (server, alice) = main.start_main();
+    let bob = main.output(INVITE_BOB);
+    assert!(may_post(&server, &alice, "holiday"));
+    let (spare, replica) = main.add_replica("spare");
+    main.wait_until_protected();
+    let backup = spare.back_up();
+    main.output("erase --channel family --yes");
+    replica.log().wait_for("a peer's deletions have removed");
+    let carol = main.output("invite carol --name Carol --channel family");
+    assert!(may_post(&server, &carol, "after the erase"));
+    main.wait_until_protected();
+
+    // The replica's copy is newer than the backup, and older than the key file.
+    replica.stop().assert_code(0);
+    main.output("revoke bob");
+    let port = server.address().port();
+    server.stop().assert_code(0);
+    let restored = main.run(&format!("restore {backup} --revive-messages"));
+    assert_says(&restored, 0, "Revived 1 of");
+    let server = main.start_on(port);
+    let _replica = spare.start_on(0);
+    main.wait_for_message("after the erase");
+    main.wait_until_protected();
+
+    main.destroy(server);
+    main.output(&format!("restore {}", spare.back_up()));
+    let server = main.start_on(0);
+    let messages = archive(&server, &carol);
+    for text in ["holiday", "after the erase"] {
+        assert_eq!(messages.matches(text).count(), 1, "{messages}");
+    }
+    assert!(!may_post(&server, &bob, "revoked"));
+}
+
+fn a_new_invitation_does_not_shorten_the_archive(binary: &Binary) {
+    let main = Machine::with_settings(binary, "keep = '10y'\nkeep-bytes = '777GiB'\n");
+    let (server, _) = main.start_main();
+    let (spare, _) = main.add_replica("spare");
+    main.destroy(server);
+    let (_server, _) = main.start_main();
+    let ended = spare.accept(main.output("replica add spare"));
+    assert_says(&ended, 0, "10y and 777GiB, but the main server uses");
+    assert_says(&ended, 0, "will receive any messages");
+    assert!(spare.output("--check-config").contains("for 10y"));
+}
+
+fn a_backup_names_what_the_replica_lacks(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (server, alice) = main.start_main();
+    assert!(may_post(&server, &alice, "holiday"));
+    let spare = Machine::with_settings(binary, "keep = 'garden=1y'\n");
+    spare.start_on(0).stop().assert_code(0);
+    spare
+        .accept(main.output("replica add spare"))
+        .assert_code(0);
+    let replica = spare.start_on(0);
+    spare.wait_for_copy("spare", "current");
+    spare.wait_for_output("status --json", "replica_lacking");
+    assert_says(&spare.try_backup(), 0, "the channel 'family'");
+    for process in [server, replica] {
+        drop(process);
+        assert_says(&spare.try_backup(), 0, "can't confirm");
+    }
+}
+
+fn a_copy_with_wrong_names_is_not_saved(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (_server, _) = main.start_main();
+    let (spare, _) = main.add_replica("spare");
+    let copy = spare.read("history.db-main-copy");
+    let altered = copy.replace(r#""name":"keys""#, r#""name":"kexs""#);
+    fs::write(spare.path("history.db-main-copy"), altered).unwrap();
+    assert_says(&spare.try_backup(), 3, "the copy is damaged");
 }
 
 fn a_small_machine_gets_warnings(binary: &Binary) {
@@ -345,10 +463,12 @@ fn errors_change_nothing(binary: &Binary) {
 }
 
 fn the_peer_key_of_a_network_is_not_replaced(binary: &Binary) {
-    let main = Machine::with_settings(binary, "peer-key-file = 'peer.key'\n");
+    let main = Machine::with_settings(binary, "peer-key-file = 'peer.key'\npeers-file = 'peers'\n");
+    // An empty list of peers is no damage.
+    fs::write(main.path("peers"), "").unwrap();
     fs::write(main.path("peer.key"), "the key of several peers").unwrap();
     let (_server, _) = main.start_main();
-    main.output("replica add spare");
+    main.add_replica("spare");
     assert_says(
         &main.run("replica remove spare"),
         3,

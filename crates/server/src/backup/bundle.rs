@@ -91,6 +91,23 @@ impl Bundle {
         bundle
     }
 
+    /// Whether all files are in the two folders of a bundle, and each setting has its files.
+    pub(crate) fn is_well_formed(&self) -> bool {
+        let is_placed = |name: &String| {
+            stays_inside(name) && (name.starts_with(SETTINGS) || name.starts_with(DATA))
+        };
+        let exists = |file: &Named| self.files.contains_key(&format!("{SETTINGS}{}", file.name));
+        self.files.keys().all(is_placed) && self.named.values().flatten().all(exists)
+    }
+
+    /// The name of a file that has lost its content. Only the list of peers may be empty.
+    pub(crate) fn emptied_file(&self) -> Option<&str> {
+        let peers = self.named.get("peers-file").and_then(|files| files.first());
+        let empty = self.files.iter().filter(|(_, content)| content.is_empty());
+        let mut names = empty.filter_map(|(path, _)| Some(path.split_once('/')?.1));
+        names.find(|name| peers.is_none_or(|peers| peers.name != *name))
+    }
+
     pub(crate) fn size(&self) -> usize {
         self.files.values().map(Vec::len).sum()
     }
@@ -182,7 +199,7 @@ pub(super) fn names_content(key: &str) -> bool {
 }
 
 /// Whether this path leads to a file inside a backup.
-pub(crate) fn stays_inside(name: &str) -> bool {
+pub(super) fn stays_inside(name: &str) -> bool {
     !name.contains("//")
         && Path::new(name)
             .components()

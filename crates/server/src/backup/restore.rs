@@ -19,13 +19,12 @@ use crate::history::contents::snapshot::{Snapshot, create_private_folder};
 use crate::history::contents::{redelete, revive};
 use crate::history::location::{self, folder_of};
 use crate::history::progress::{OnProgress, Progress};
-use crate::invited::follower::Access;
-use crate::invited::{copy, receipts};
 use crate::protection::record;
 use settings::Plan;
 use source::Source;
 use swap::{Swap, parent};
 
+mod replication;
 mod settings;
 pub(crate) mod source;
 mod swap;
@@ -79,13 +78,14 @@ impl Restore<'_> {
         self.create_directory(self.data_directory)?;
         self.create_directory(parent(self.config_file))?;
         let workshop = swap.stage(parent(self.config_file))?.join("(workshop)");
-        let source = Source::read(self.backup, &workshop)?;
+        let mut source = Source::read(self.backup, &workshop)?;
         let mut report = Report {
             warnings: source.warnings.clone(),
             damage: source.bundle.damage.clone(),
             ..Report::default()
         };
         self.refuse_damage(&report)?;
+        self.stage_replication(&mut source.bundle, &mut swap, &mut report)?;
         let history = self.stage_history(&source, &mut swap, &mut report)?;
         self.refuse_damage(&report)?;
         report.damage.extend_from_slice(&source.old_damage);
@@ -94,6 +94,9 @@ impl Restore<'_> {
 
         stop_server()?;
         if let Some(history) = history {
+            report
+                .warnings
+                .extend(self.newer_messages_warning(&history));
             self.repeat_deletions(&source, &history, &retentions, &mut report)?;
             self.hand_over(&history)?;
             self.hand_over(&folder_of(&history))?;
@@ -228,28 +231,11 @@ impl Restore<'_> {
                 ));
             }
         }
-        self.end_replication(swap, report);
         for (name, content) in files {
             self.stage_file(&self.config_file.with_file_name(name), content, swap)?;
         }
         self.stage_file(self.config_file, text.0.as_bytes(), swap)?;
         Ok(Retentions::clone(&restored.archive.retentions))
-    }
-
-    /// An invited replica becomes the main server. A main server forgets the copies that it has sent since the backup,
-    /// so that it does not overwrite them.
-    fn end_replication(&self, swap: &mut Swap, report: &mut Report) {
-        swap.set_aside(self.data_directory.join(receipts::FILE));
-        if let Some(history_file) = self.current.history_of_invited_replica() {
-            let invitation = self.current.path("replica-invitation").cloned();
-            for file in invitation
-                .into_iter()
-                .chain([copy::path(history_file), Access::path(history_file)])
-            {
-                swap.set_aside(file);
-            }
-            report.notes.push("This replica is now the main server, so point the main server's address to this machine.".to_owned());
-        }
     }
 
     fn stage_file(&self, path: &Path, content: &[u8], swap: &mut Swap) -> Result<(), String> {

@@ -181,8 +181,12 @@ fn remove(name: &str, settings: &Settings, server: Option<&Client>) -> Result<bo
     changes.keep();
 
     say(&format!("Removed the replica {name}."));
-    let is_cut_off = if own_key.is_some() {
+    let is_cut_off = if let Some(path) = own_key {
         say("Replaced the peer key. The other invited replicas get the new key by themselves.");
+        say(&format!(
+            "Copy '{}' to any other peer, and restart that peer.",
+            path.display()
+        ));
         restart(server, "the replica can still read and write all channels")
     } else {
         say(&format!("warning: {KNOWS_PEER_KEY}"));

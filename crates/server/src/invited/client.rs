@@ -27,8 +27,8 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(300);
 const REPLY_MAX: usize = 1 << 20;
 
 pub(super) const OTHER_VERSION: &str = "it is not a Mles server that supports this replica: check its address, and upgrade both servers";
-const REFUSED: &str = "it does not know this invitation: run 'mles replica add' there, and give the new invitation to \
-                       'mles setup --replica' here";
+const REFUSED: &str = "it does not know this invitation: if it has lost its data, run 'mles backup' here and 'mles restore \
+                       --revive-keys' there; otherwise run 'mles replica add' there and 'mles setup --replica' here";
 
 type Connection = (TcpStream, ClientConnection);
 

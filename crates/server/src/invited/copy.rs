@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{receipts, sha256, to_json, wire};
 use crate::backup::at;
 use crate::backup::bundle::{self, Bundle, DATA, Named};
+use crate::config::inventory::Inventory;
 
 /// Limit on the size of all files.
 pub(super) const BYTES_MAX: usize = 64 << 20;
@@ -16,14 +17,14 @@ pub(super) const BYTES_MAX: usize = 64 << 20;
 const FORMAT: u32 = 1;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Version {
+pub(crate) struct Version {
     /// The hash of everything but the subscriptions and the records about replicas.
-    pub(super) settings: String,
+    pub(crate) settings: String,
     push: Option<String>,
 }
 
 impl Version {
-    pub(super) fn of(bundle: &Bundle) -> Self {
+    pub(crate) fn of(bundle: &Bundle) -> Self {
         let hashes = bundle
             .files
             .iter()
@@ -45,6 +46,21 @@ struct Head {
     version: Version,
     sizes: BTreeMap<String, usize>,
     named: BTreeMap<String, Vec<Named>>,
+}
+
+/// Reads a main server's files. It fails if they must not replace a good copy.
+pub(crate) fn collect(inventory: &Inventory) -> Result<Bundle, String> {
+    let bundle = Bundle::collect(inventory);
+    if !bundle.damage.is_empty() {
+        return Err(bundle.damage.join("; "));
+    }
+    if let Some(name) = bundle.emptied_file() {
+        return Err(format!("the file {name} is empty"));
+    }
+    if bundle.size() > BYTES_MAX {
+        return Err("the settings, keys and push data exceed 64 MiB".to_owned());
+    }
+    Ok(bundle)
 }
 
 /// Appends a copy to `bytes`.
@@ -82,9 +98,8 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Bundle, &'static str> {
             .files
             .insert(name, rest.split_off(..size).ok_or(INVALID)?.to_vec());
     }
-    let is_valid = head.format == FORMAT
-        && head.version == Version::of(&bundle)
-        && bundle.files.keys().all(|name| bundle::stays_inside(name));
+    let is_valid =
+        head.format == FORMAT && head.version == Version::of(&bundle) && bundle.is_well_formed();
     is_valid.then_some(bundle).ok_or(INVALID)
 }
 
@@ -122,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_copy_names_no_file_outside_a_backup() {
-        for name in ["/keys", "data/../../keys", "data//keys"] {
+        for name in ["/keys", "data/../../keys", "data//keys", "history.db"] {
             assert!(parse(&with_file(name)).is_err(), "{name}");
         }
     }

@@ -41,6 +41,16 @@ pub(crate) fn parse(file: &NamedFile, content: &[u8]) -> Result<Vec<Entry>, Stri
     Ok(entries)
 }
 
+/// Ignores comments and invalid lines.
+#[cfg(feature = "history")]
+pub(crate) fn names(content: &[u8]) -> Vec<String> {
+    text::lossy(&text::decode(content))
+        .lines()
+        .filter_map(parse_line)
+        .map(|entry| entry.name)
+        .collect()
+}
+
 fn parse_line(line: &str) -> Option<Entry> {
     let (name, hash) = line.trim().split_once(char::is_whitespace)?;
     let entry = Entry {

@@ -170,14 +170,15 @@ impl Replicas {
         line
     }
 
-    /// A damaged bundle must not replace a good one.
+    /// Only the running server knows whether there must be a key for notifications.
     fn collect(&self) -> Result<Bundle, String> {
-        let bundle = Bundle::collect(&self.inventory);
-        if !bundle.damage.is_empty() {
-            return Err(bundle.damage.join("; "));
-        }
-        if bundle.size() > copy::BYTES_MAX {
-            return Err("the settings, keys and push data exceed 64 MiB".to_owned());
+        let has_push = self
+            .meter
+            .upgrade()
+            .is_some_and(|meter| meter.snapshot().push.is_some());
+        let bundle = copy::collect(&self.inventory)?;
+        if has_push && !bundle.files.contains_key(&format!("{DATA}push.key")) {
+            return Err("the file push.key is missing: copy it from a backup, or restart the server to create a new key".to_owned());
         }
         Ok(bundle)
     }

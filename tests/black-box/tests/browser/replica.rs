@@ -52,10 +52,9 @@ fn lose_the_disk(binary: &Binary, new_machine: Option<Machine>) {
     say(&alice, "");
     guest.wait_for(HAS_PHOTO);
     say(&guest, "nice photo");
-    spare.wait_for_message("nice photo");
-    main.wait_for_copy("spare", "current");
+    alice.wait_for(&has("Guest", "nice photo"));
     main.output("revoke guest");
-    main.wait_for_copy("spare", "current");
+    main.wait_until_protected();
 
     let port = main.destroy(server);
     let backup = spare.back_up();

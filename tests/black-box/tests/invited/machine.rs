@@ -104,7 +104,13 @@ impl Machine {
     /// Returns the folder, which outlasts [`Self::destroy`].
     #[track_caller]
     pub(crate) fn back_up(&self) -> String {
-        self.output(&format!("backup {}/backups", self.home.path().display()))
+        let ended = self.try_backup();
+        ended.assert_code(0);
+        ended.stdout.concat()
+    }
+
+    pub(crate) fn try_backup(&self) -> Ended {
+        self.run(&format!("backup {}/backups", self.home.path().display()))
     }
 
     pub(crate) fn status(&self) -> Value {
@@ -125,6 +131,23 @@ impl Machine {
             self.run(line).stdout.concat()
         };
         wait_until(wanted, look, |output| output.contains(wanted));
+    }
+
+    /// Waits until the status says that the only replica has the keys and all messages.
+    #[track_caller]
+    pub(crate) fn wait_until_protected(&self) {
+        let look = || {
+            std::thread::sleep(Duration::from_millis(100));
+            self.status()
+        };
+        wait_until("a complete replica", look, |status| {
+            let copy = &status["archive"]["copies"][0]["there"];
+            let problems = status["problems"].to_string();
+            copy["until"].is_string()
+                && copy["backlog"] == 0
+                && status["settings_copies"][0]["state"] == "current"
+                && !problems.contains(r#""replica_"#)
+        });
     }
 
     /// Waits until the history file contains a text of the channel `family`.

@@ -147,11 +147,10 @@ impl<'a, 'r> Plan<'a, 'r> {
 
     /// The current file stays if it is readable, because it knows of the revocations since the backup.
     fn choose_access(&mut self, key: &str, what: &str) -> Result<(), String> {
-        let Restore {
-            current,
-            revives_keys,
-            ..
-        } = self.restore;
+        let current = self.restore.current;
+        // A key file that lies on a replica knows nothing of the main server's revocations.
+        let revives_keys =
+            self.restore.revives_keys || current.history_of_invited_replica().is_some();
         let saved = self.named(key).first().and_then(|file| self.saved(file));
         let variable = SECRETS
             .iter()
@@ -189,6 +188,7 @@ impl<'a, 'r> Plan<'a, 'r> {
             self.use_backup(key);
             match saved {
                 Some(saved) if key == "keys" => self.list_keys(saved),
+                Some(saved) if key == "replicas" => self.list_replicas(saved),
                 Some(_) => self
                     .report
                     .notes
@@ -240,6 +240,15 @@ impl<'a, 'r> Plan<'a, 'r> {
             ));
         }
         Ok(())
+    }
+
+    fn list_replicas(&mut self, saved: &[u8]) {
+        for name in crate::invited::list::names(saved) {
+            self.report.notes.push(format!(
+                "The replica {name} may copy all messages and keys. If you have removed it since the backup, run \
+                 'mles replica remove {name}' before you start the server."
+            ));
+        }
     }
 
     fn list_keys(&mut self, saved: &[u8]) {

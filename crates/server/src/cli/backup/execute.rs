@@ -18,7 +18,7 @@ use crate::cli::{Arguments, Failure};
 use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
-use crate::control::Client;
+use crate::control::{Client, CoverageStatus, Status};
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
@@ -27,7 +27,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         daily::run(directory)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let inventory = find(options, env)?;
+    let (inventory, status) = find(options, env)?;
     let saved = with_progress("Saving the settings", |progress| {
         let destination = Destination::open(directory, progress)
             .map_err(|error| save::explain(directory, &error))?;
@@ -53,6 +53,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
                 "This is a backup of the main server. The last change of its settings and keys arrived at {time:.0}."
             ));
         }
+        report_replica(&status);
     } else if let Some(file) = &inventory.config_file {
         say(&format!(
             "The server's settings come from '{}'.",
@@ -88,13 +89,35 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
     Ok(key_file::status(made.damage.is_empty()))
 }
 
+/// A backup of a replica is only as complete as the replica was before it.
+fn report_replica(status: &Status) {
+    let mut copies = status.archive.iter().flat_map(|archive| &archive.copies);
+    let upstream = copies.find(|copy| copy.role == "upstream");
+    match upstream.and_then(|copy| copy.here.as_ref()) {
+        Some(CoverageStatus {
+            until: Some(until),
+            lacking: 0,
+            is_full: false,
+            ..
+        }) => {
+            say(&format!("It contains all archived messages up to {until}."));
+        }
+        _ => say("warning: the replica can't confirm that it has all messages of the main server"),
+    }
+    for problem in &status.problems {
+        if problem.code.starts_with("settings_copy") || problem.code.starts_with("replica_") {
+            say(&format!("warning: {}", problem.text));
+        }
+    }
+}
+
 fn time_of_copy(history_file: &Path) -> Option<jiff::Timestamp> {
     let copy = crate::invited::copy::path(history_file).metadata().ok()?;
     copy.modified().ok()?.try_into().ok()
 }
 
-/// Asks the running server, and reads the settings only if none runs.
-fn find(options: Options, env: Env<'_>) -> Result<Inventory, Failure> {
+/// Asks the running server, and reads the settings only if none runs. The status is then empty.
+fn find(options: Options, env: Env<'_>) -> Result<(Inventory, Status), Failure> {
     if options.server.is_given() {
         return Ok(ask(&Client::find(&options.server.resolve(env))?)?);
     }
@@ -131,7 +154,8 @@ fn find(options: Options, env: Env<'_>) -> Result<Inventory, Failure> {
                 .into(),
         ),
         ([], Some(_)) => {
-            Ok(Settings::load(inventory::arguments(file), variables, &|_| Vec::new())?.inventory)
+            let settings = Settings::load(inventory::arguments(file), variables, &|_| Vec::new())?;
+            Ok((settings.inventory, Status::default()))
         }
         ([server], Some(file)) if server.status()?.config.is_none() => {
             let file = file.display();
@@ -142,21 +166,14 @@ fn find(options: Options, env: Env<'_>) -> Result<Inventory, Failure> {
     }
 }
 
-fn ask(server: &Client) -> Result<Inventory, String> {
+fn ask(server: &Client) -> Result<(Inventory, Status), String> {
     let inventory = server.inventory()?;
-    let problems = server
-        .status()
-        .map(|status| status.problems)
-        .unwrap_or_default();
-    for problem in problems {
+    let status = server.status().unwrap_or_default();
+    for problem in &status.problems {
         if problem.code == "settings_changed" {
             say(
                 "warning: the backup contains the settings in use, without the changes since the server's start",
             );
-        } else if problem.code.starts_with("settings_copy")
-            && inventory.history_of_invited_replica().is_some()
-        {
-            say(&format!("warning: {}", problem.text));
         } else if problem.severity == "error" {
             say(&format!(
                 "warning: the server reports an error: {}",
@@ -164,7 +181,7 @@ fn ask(server: &Client) -> Result<Inventory, String> {
             ));
         }
     }
-    Ok(inventory)
+    Ok((inventory, status))
 }
 
 fn left_out(inventory: &Inventory) -> Vec<String> {

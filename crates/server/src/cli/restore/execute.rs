@@ -119,8 +119,7 @@ fn replace_files(
             current: &current,
             env,
             owner: owner(installed, data_directory)?,
-            // A key file that lies on a replica knows nothing of the main server's revocations.
-            revives_keys: options.revive_keys || current.history_of_invited_replica().is_some(),
+            revives_keys: options.revive_keys,
             revives_messages: options.revive_messages,
             accepts_damage: options.allow_damage,
             progress,

@@ -73,8 +73,11 @@ pub(super) fn run(path: &Path, env: Env<'_>) -> Result<ExitCode, Failure> {
         &[INVITATION_FILE],
         "Also copy the settings and keys, and admit no client.",
     )?;
-    draft.set("keep", &terms.keep, SAME)?;
-    draft.set("keep-bytes", &[show_size(terms.keep_bytes)], SAME)?;
+    // A main server that has lost its settings must not make the only archive expire.
+    if existing_history(&before).is_none() || before.archive.retentions.keeps_nothing() {
+        draft.set("keep", &terms.keep, SAME)?;
+        draft.set("keep-bytes", &[show_size(terms.keep_bytes)], SAME)?;
+    }
     let settings = fit_messages(&mut draft, terms.max_message)?;
 
     in_directory_of(path, || {
@@ -91,18 +94,14 @@ pub(super) fn run(path: &Path, env: Env<'_>) -> Result<ExitCode, Failure> {
         invitation.name,
         path.display()
     ));
-    if !before.archive.is_replica
-        && settings
-            .config
-            .history_file
-            .as_deref()
-            .is_some_and(Path::exists)
-    {
-        say(
-            "This machine already has a history file. The main server will receive any messages in it.",
-        );
+    if let Some(file) = existing_history(&settings) {
+        say(&format!(
+            "The main server will receive any messages in '{}'. If they belong to another server, move that file away first.",
+            file.display()
+        ));
     }
     for warning in [
+        retention_warning(&settings, &terms),
         message_warning(&settings, &terms),
         disk_warning(&settings, &terms),
     ]
@@ -151,6 +150,26 @@ fn fit_messages(draft: &mut Draft<'_>, mut size: u64) -> Result<Settings, Exit> 
             settings => return settings,
         }
     }
+}
+
+fn existing_history(settings: &Settings) -> Option<&Path> {
+    settings
+        .config
+        .history_file
+        .as_deref()
+        .filter(|file| file.exists())
+}
+
+fn retention_warning(settings: &Settings, terms: &Terms) -> Option<String> {
+    let show = |rules: &[String], bytes| format!("{} and {}", rules.join(", "), show_size(bytes));
+    let own = show(&settings.archive.rules(), settings.archive.bytes);
+    let main = show(&terms.keep, terms.keep_bytes);
+    (own != main).then(|| {
+        format!(
+            "this machine already has an archive, so keep and keep-bytes remain {own}, but the main server uses \
+             {main}: give both servers the same values"
+        )
+    })
 }
 
 fn message_warning(settings: &Settings, terms: &Terms) -> Option<String> {

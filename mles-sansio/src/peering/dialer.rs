@@ -126,7 +126,8 @@ impl Dialer {
         let probe = cx.has_upstream;
         let count = self.peers.len();
         let mut indexes = (0..count).map(|step| (self.next + step) % count);
-        let Some(at) = indexes.find(|at| self.is_due(cx, self.peers[*at])) else {
+        // G1.6: a turn may have begun since this dial was scheduled.
+        let Some(at) = indexes.find(|at| !cx.paused && self.is_due(cx, self.peers[*at])) else {
             self.state = State::Idle;
             return self.schedule_dial(cx, Duration::ZERO);
         };

@@ -68,6 +68,20 @@ fn with_an_upstream_other_peers_are_only_probed() {
     });
 }
 
+/// G1.6
+#[test]
+fn a_scheduled_probe_waits_for_the_answer_to_a_turn() {
+    with_dialer(|dialer, cx| {
+        (cx.has_upstream, cx.paused) = (true, true);
+        assert_eq!(cx.out.timers.due(cx.now), Some(Timer::Dial));
+        dialer.dial_next_peer(cx);
+        assert_eq!(cx.out.take(), []);
+        cx.paused = false;
+        dialer.schedule_probe(cx);
+        expect_dial(dialer, cx, A);
+    });
+}
+
 /// U1.5
 #[test]
 fn a_dial_to_a_removed_peer_is_abandoned() {

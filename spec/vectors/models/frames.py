@@ -59,14 +59,14 @@ def parse(payload, kind="text", most=64 * 1024):
     uid, peer = node(m.get("uid")), m.get("peer")
     need(isinstance(peer, bool))  # H4.2
     if "channel" not in m:
-        need(peer and isinstance(m.get("path"), list) and m.get("turn", True) is True)
-        return {"is": "turn" if "turn" in m else "path", "uid": uid, "path": [node(n) for n in m["path"]]}
+        need(peer and isinstance(m.get("path"), list) and isinstance(m.get("turn", False), bool))
+        return {"is": "turn" if m.get("turn") else "path", "uid": uid, "path": [node(n) for n in m["path"]]}
     channel, = names(m["channel"])
     if not peer:
         return {"is": "leave", "uid": uid, "channel": channel}
     if "have" in m:
         need(isinstance(m["have"], dict))
-        have = {node(origin): number(seq) for origin, seq in m["have"].items()}
+        have = {node(origin): number(seq, 0) for origin, seq in m["have"].items()}
         return {"is": "join", "uid": uid, "channel": channel, "have": have}
     if "done" in m:
         need(m["done"] is True)

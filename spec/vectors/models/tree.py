@@ -61,9 +61,10 @@ class Tree:
         self.drop_lanes(link)
         link.end, link.entry, link.path = "turning", None, []
         link.controls.append("turn")
+        link.turned_at = turned_at = self.time
 
         def late():
-            if link.name in self.connections and link.end == "turning":
+            if link.name in self.connections and link.end == "turning" and link.turned_at == turned_at:
                 self.close(link, 4003, "G1.7")
         self.at(self.time + MINUTE, late)
 
@@ -129,7 +130,7 @@ class Tree:
         due = lambda entry: (first := self.from_when(entry)) and first[1] <= self.time  # noqa: E731
         order = self.entries[self.next:] + self.entries[:self.next]
         entry = next(filter(due, order), None)
-        if entry is None:
+        if entry is None or self.upstream and self.is_turning():  # G1.6
             return self.dial_at(0, 0)
         self.next = self.entries.index(entry)
         self.dialing = {"entry": entry, "probe": bool(self.upstream)}

@@ -28,6 +28,9 @@ simulator() {
     local first=$(($(date +%s) * 1000))
     cargo run --profile simulator --locked --package mles-simulator -- --seeds "$first..$((first + 10000))"
     cargo run --profile simulator --locked --package mles-simulator -- --seeds 0..1000 --node 'python3 spec/vectors/port.py'
+    # The oracle lets our own core take the drills.
+    cargo build --profile simulator --locked --package mles-oracle
+    cargo run --profile simulator --locked --package mles-simulator -- --seeds 0..200 --node target/simulator/mles-oracle
 }
 
 # Bugs that are put into the core and into storage have to be noticed.

@@ -32,7 +32,7 @@ python_lints() {
     (cd spec/vectors && ../../$venv/bin/mypy --strict --follow-imports=silent -m models.access -m models.private -m models.gcm -m models.chat_links -m models.snapshots -m models.feeds -m models.receipts -m models.alerts -m port)
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/private.py spec/examples/test_private.py
     $venv/bin/mypy --strict tests/browsers/driver.py tests/bench/plain_http.py tests/bench/archive.py tests/bench/who.py tests/bench/feeds.py
-    $venv/bin/mypy --strict tests/bench/{outage,replica,sensors}.py tests/bench/page.py tests/bench/files.py tests/bench/chromium.py tests/simulator/tests/test_page.py
+    $venv/bin/mypy --strict tests/bench/{outage,replica,sensors}.py tests/bench/page.py tests/bench/files.py tests/bench/chromium.py tests/simulator/tests/*.py
     .ci/python lints
 }
 

@@ -1,7 +1,7 @@
 """The model in models/ as a port that reads random runs: see ../oracle.md.
 
 Usage: mles-conformance --compare 'python3 port.py'
-       mles-simulator --seeds 0..100 --node 'python3 port.py'
+       mles-simulator --seeds 0..200 --node 'python3 port.py'
 """
 
 import json

@@ -16,13 +16,21 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use coverage::Coverage;
+use duties::drill::Drill;
+use junit::Test;
+use known::KnownFailures;
+use ledger::Violation;
 use ledger::planted::Fault;
 use plan::Plan;
 use port::PortSetup;
 use scenes::{SCENES, Scene};
-use world::Detail;
+use trace::clauses;
+use world::{Detail, Outcome};
 
 mod coverage;
+mod duties;
+mod junit;
+mod known;
 mod ledger;
 mod machine;
 mod page;
@@ -72,7 +80,19 @@ struct Options {
     /// Print one line for each failing seed, and continue
     #[arg(long, requires = "seeds")]
     keep_going: bool,
-    /// Replace one server with this shell command, which speaks the JSON lines of mles-oracle
+    /// Write the results as JUnit XML; implies --keep-going
+    #[arg(long, value_name = "FILE", requires = "seeds", conflicts_with_all = ["seed", "scene"])]
+    junit: Option<PathBuf>,
+    /// A known failure of the port: a letter (U), a group (U1) or a clause (U1.6); repeatable
+    #[arg(long, value_name = "WHICH", requires = "node")]
+    except: Vec<String>,
+    /// A file with one known failure on each line; repeatable
+    #[arg(long, value_name = "FILE", requires = "node")]
+    except_file: Vec<PathBuf>,
+    /// Fail if a known failure occurs in none of the seeds
+    #[arg(long, requires = "seeds", conflicts_with_all = ["seed", "scene"])]
+    strict_except: bool,
+    /// Test the port that this shell command starts; it speaks the JSON lines of mles-oracle
     #[arg(long, value_name = "COMMAND", global = true)]
     node: Option<String>,
     /// How long that command may take for one answer
@@ -107,6 +127,27 @@ fn parse_range(text: &str) -> Result<Range<u64>, &'static str> {
         .ok_or("give two rising numbers, such as 0..1000")
 }
 
+fn refuse<T>(error: String) -> T {
+    Options::command()
+        .error(ErrorKind::InvalidValue, error)
+        .exit()
+}
+
+impl Options {
+    fn write_junit(&self, text: &str) {
+        if let Some(file) = &self.junit
+            && let Err(error) = std::fs::write(file, text)
+        {
+            refuse(format!("cannot write {}: {error}", file.display()))
+        }
+    }
+}
+
+/// Each attempt to shrink a hang or a loop would take long.
+fn can_shrink(violation: &Violation) -> bool {
+    ![port::ANSWERS_IN_TIME, port::COMES_TO_REST].contains(&violation.property)
+}
+
 fn main() -> ExitCode {
     let options = Options::parse();
     let names_run = options.seed.is_some() || options.seeds.is_some() || options.scene.is_some();
@@ -116,6 +157,10 @@ fn main() -> ExitCode {
             .error(ErrorKind::ArgumentConflict, error)
             .exit();
     }
+    // An interrupted run must not leave the previous report.
+    options.write_junit("");
+    let known =
+        KnownFailures::read(options.except.clone(), &options.except_file).unwrap_or_else(refuse);
     // A full disk is a limit on file sizes. With a handler for its signal, a write fails and the process continues.
     signal_hook::flag::register(
         signal_hook::consts::SIGXFSZ,
@@ -127,11 +172,17 @@ fn main() -> ExitCode {
     let folder = memory
         .unwrap_or_else(std::env::temp_dir)
         .join(format!("mles-simulator-{}", std::process::id()));
-    let detect = |command| PortSetup::detect(command, Duration::from_secs(options.patience));
+    let detect = |command| PortSetup::detect(command, Duration::from_secs(options.patience), known);
     let port = match options.node.clone().map(detect).transpose() {
         Ok(port) => port,
         Err(violation) => {
             println!("Violated: {}.\n{}", violation.property, violation.evidence);
+            options.write_junit(&junit::document(&[Test {
+                name: "start".to_owned(),
+                took: Duration::ZERO,
+                failure: Some((violation.property, violation.evidence)),
+                known: Vec::new(),
+            }]));
             return ExitCode::FAILURE;
         }
     };
@@ -171,20 +222,91 @@ impl Simulator {
             .is_ok()
     }
 
+    /// The violation of a run, unless it is a known failure.
+    fn new_failure<'a>(&self, outcome: &'a Outcome) -> Option<&'a Violation> {
+        let violation = outcome.verdict.as_ref().err()?;
+        let is_known = self
+            .port
+            .as_ref()
+            .is_some_and(|port| port.known.excuse(violation.property));
+        (!is_known).then_some(violation)
+    }
+
+    /// With a port, a seed consists of a drill and a network.
+    fn run_seed(&self, seed: u64) -> Outcome {
+        let drill = self
+            .port
+            .as_ref()
+            .map(|port| Drill::of(seed).run(port, Detail::Nothing))
+            .unwrap_or_default();
+        if self.new_failure(&drill).is_some() {
+            return drill;
+        }
+        let network = world::run(&self.plan(seed), &self.folder, Detail::Nothing);
+        Outcome {
+            verdict: network.verdict.and(drill.verdict),
+            ..network
+        }
+    }
+
+    fn take_known(&self) -> Vec<&'static str> {
+        self.port
+            .iter()
+            .flat_map(|port| std::mem::take(&mut *machine::lock(&port.known.excused)))
+            .collect()
+    }
+
+    /// Prints which known failures have occurred. Returns the failure of `--strict-except`.
+    fn report_known(&self, tests: &[Test]) -> Option<Test> {
+        let mut properties =
+            Vec::from_iter(tests.iter().flat_map(|test| test.known.iter().copied()));
+        properties.sort_unstable();
+        for same in properties.chunk_by(|one, next| one == next) {
+            println!("Known failure in {} runs: {}.", same.len(), same[0]);
+        }
+        let unused = self.port.as_ref()?.known.unused(&properties).join(", ");
+        if unused.is_empty() {
+            return None;
+        }
+        println!("These known failures did not occur: {unused}.");
+        self.options.strict_except.then(|| Test {
+            name: "known failures".to_owned(),
+            took: Duration::ZERO,
+            failure: Some(("every known failure still occurs", unused)),
+            known: Vec::new(),
+        })
+    }
+
     fn run_many(&self, seeds: Range<u64>) -> bool {
         let (start, runs) = (Instant::now(), seeds.end - seeds.start);
         let (mut coverage, mut failures) = (Coverage::default(), 0);
+        let mut tests = Vec::new();
+        let mut ended_early = 0;
         for seed in seeds {
-            let outcome = world::run(&self.plan(seed), &self.folder, Detail::Nothing);
-            coverage.add_run(outcome.coverage);
-            if let Err(violation) = outcome.verdict {
+            let seed_start = Instant::now();
+            let mut outcome = self.run_seed(seed);
+            coverage.add_run(std::mem::take(&mut outcome.coverage));
+            let failure = self.new_failure(&outcome);
+            ended_early += u64::from(failure.is_none() && outcome.verdict.is_err());
+            tests.push(Test {
+                name: format!("seed {seed}"),
+                took: seed_start.elapsed(),
+                failure: failure.map(|violation| {
+                    (
+                        violation.property,
+                        self.details(violation, &format!("--seed {seed}")),
+                    )
+                }),
+                known: self.take_known(),
+            });
+            if let Some(violation) = failure {
                 println!(
                     "Seed {seed} violates: {}. {:.110}",
                     violation.property,
                     violation.evidence.lines().next().unwrap_or_default()
                 );
                 failures += 1;
-                if !self.options.keep_going {
+                if !self.options.keep_going && self.options.junit.is_none() {
                     if self.explain(seed) {
                         println!(
                             "The failure did not repeat, so a node is not deterministic (P8). It was:"
@@ -211,44 +333,84 @@ impl Simulator {
             "{failures} of {runs} runs failed, at {:.0} runs a second.",
             runs as f64 / start.elapsed().as_secs_f64()
         );
-        let unreached = counts().find(|(_, count)| runs >= MANY && *count == 0);
-        unreached
+        let stale = self.report_known(&tests);
+        tests.extend(stale);
+        if ended_early > 0 {
+            println!(
+                "A known failure ended {ended_early} runs early, and may hide other failures."
+            );
+        }
+        let unreached =
+            counts().find(|(_, count)| runs - failures - ended_early >= MANY && *count == 0);
+        if unreached
             .inspect(|(name, _)| println!("{name} never occurred."))
-            .is_none()
-            && failures == 0
-            && !is_blind
+            .is_some()
+            || is_blind
+        {
+            tests.push(Test {
+                name: "coverage".to_owned(),
+                took: Duration::ZERO,
+                failure: Some((
+                    "every fault occurs, and the ledger finds planted losses",
+                    String::new(),
+                )),
+                known: Vec::new(),
+            });
+        }
+        self.options.write_junit(&junit::document(&tests));
+        tests.iter().all(|test| test.failure.is_none())
     }
 
-    /// Prints the story of a seed, or else of the scene in the options. Returns whether the run has passed.
-    fn explain(&self, seed: u64) -> bool {
-        let detail = if self.options.frames {
-            Detail::Frames
+    /// The shortest form of a seed's drill, if that drill fails.
+    fn failing_drill(&self, seed: u64, detail: Detail) -> Option<Outcome> {
+        let port = self.port.as_ref()?;
+        let outcome = Drill::of(seed).run(port, detail);
+        let first = self.new_failure(&outcome)?;
+        println!(
+            "The port runs alone, among scripted peers and clients. Its input (>) and output (<):\n"
+        );
+        if !can_shrink(first) {
+            return Some(outcome);
+        }
+        let shorter = shrink::shrink_drill(Drill::of(seed), |drill| {
+            drill
+                .run(port, Detail::Nothing)
+                .verdict
+                .is_err_and(|next| next.resembles(first))
+        });
+        let again = shorter.run(port, detail);
+        // A port need not fail twice.
+        Some(if again.verdict.is_err() {
+            again
         } else {
-            Detail::Steps
-        };
-        let scene = self.options.scene.as_deref().and_then(Scene::named);
-        let (mut plan, title, selection) = match scene {
-            Some(scene) => (
-                scene.plan(self.port.as_ref()),
-                scene.title.to_owned(),
-                format!("--scene {}", scene.name),
-            ),
-            None => (
-                self.plan(seed),
-                format!("Seed {seed}"),
-                format!("--seed {seed}"),
-            ),
-        };
+            outcome
+        })
+    }
+
+    /// The evidence, the text of the first clause, and the command that repeats the run.
+    fn details(&self, violation: &Violation, selection: &str) -> String {
+        let clause = clauses::named_in(violation.property)
+            .next()
+            .and_then(|id| Some(format!("\n{id}: {}\n\n", clauses::text_of(id)?)));
+        format!(
+            "{}\n{}Repeat it with: {} {selection} --frames",
+            violation.evidence,
+            clause.unwrap_or_default(),
+            self.command()
+        )
+    }
+
+    /// Runs a plan, shrinks it if it is random and fails, and prints its setup.
+    fn run_shrunk(&self, mut plan: Plan, detail: Detail) -> Outcome {
         let run = if self.options.html.is_some() {
             world::record
         } else {
             world::run
         };
         let mut outcome = run(&plan, &self.folder, detail);
-        // Each attempt to shrink a hang or a loop would take long.
-        if let Err(first) = &outcome.verdict
-            && scene.is_none()
-            && ![port::ANSWERS_IN_TIME, port::COMES_TO_REST].contains(&first.property)
+        if let Some(first) = self.new_failure(&outcome)
+            && plan.setup.stage.is_none()
+            && can_shrink(first)
         {
             // The first run has printed the place of a panic.
             std::panic::set_hook(Box::new(|_| ()));
@@ -262,18 +424,52 @@ impl Simulator {
                 (plan, outcome) = (smaller, again);
             }
         }
-        println!("{plan}\n{}\n", outcome.story.join("\n"));
-        match &outcome.verdict {
-            Ok(()) => println!("All properties hold."),
-            Err(violation) => {
-                println!("Violated: {}.\n{}", violation.property, violation.evidence);
-                println!("Repeat it with: {} {selection} --frames", self.command());
+        println!("{plan}");
+        outcome
+    }
+
+    /// Prints the story of a seed, or else of the scene in the options. Returns whether the run has passed.
+    fn explain(&self, seed: u64) -> bool {
+        let detail = if self.options.frames {
+            Detail::Frames
+        } else {
+            Detail::Steps
+        };
+        let scene = self.options.scene.as_deref().and_then(Scene::named);
+        let (outcome, title, selection) = match scene {
+            Some(scene) => (
+                self.run_shrunk(scene.plan(self.port.as_ref()), detail),
+                scene.title.to_owned(),
+                format!("--scene {}", scene.name),
+            ),
+            None => (
+                self.failing_drill(seed, detail)
+                    .unwrap_or_else(|| self.run_shrunk(self.plan(seed), detail)),
+                format!("Seed {seed}"),
+                format!("--seed {seed}"),
+            ),
+        };
+        println!("{}\n", outcome.story.join("\n"));
+        let failure = self.new_failure(&outcome);
+        let known = self.take_known();
+        known
+            .iter()
+            .for_each(|property| println!("Known failure: {property}."));
+        match failure {
+            None if known.is_empty() => println!("All properties hold."),
+            None => {}
+            Some(violation) => {
+                println!(
+                    "Violated: {}.\n{}",
+                    violation.property,
+                    self.details(violation, &selection)
+                );
                 if self.options.html.is_none() {
                     println!("To watch it in a browser, add --html FILE.");
                 }
             }
         }
-        let has_passed = outcome.verdict.is_ok();
+        let has_passed = failure.is_none();
         if let Some(file) = &self.options.html
             && let Err(error) = std::fs::write(
                 file,
@@ -291,8 +487,14 @@ impl Simulator {
             return "cargo run --profile simulator -p mles-simulator --".to_owned();
         };
         let program = std::env::args().next().unwrap_or_default();
+        let known = String::from_iter(
+            port.known
+                .entries
+                .iter()
+                .map(|entry| format!(" --except {entry}")),
+        );
         format!(
-            "{program} --node '{}' --patience {}",
+            "{program} --node '{}' --patience {}{known}",
             port.command.replace('\'', r"'\''"),
             self.options.patience
         )

@@ -75,7 +75,7 @@ fn mark(
         property, evidence, ..
     }: Violation,
 ) -> Value {
-    let words = || evidence.split([' ', '.', ',']);
+    let words = || evidence.split([' ', '.', ',', '`']);
     json!({
         "property": property,
         "evidence": evidence,

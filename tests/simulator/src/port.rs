@@ -1,11 +1,13 @@
 //! Another implementation of the node, as a program that speaks the oracle's JSON lines (`spec/simulator.md`).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::client::ServerFeatures;
 use mles_sansio::{ConnId, Event, Role, Source};
 use serde_json::{Value, json};
 
+use crate::known::KnownFailures;
 use crate::ledger::Violation;
 use crate::plan::{MILLISECOND, Time};
 pub(crate) use lines::PortAction;
@@ -19,6 +21,8 @@ pub(crate) const COMES_TO_REST: &str = "the port comes to rest";
 const KEEPS_RUNNING: &str = "the port keeps running";
 const PRINTS_ACTIONS: &str = "the port prints valid actions";
 
+/// A port does not say when its next timer is due, so it learns the time at least this often.
+pub(crate) const TICK: Time = 500 * MILLISECOND;
 /// A run with more lines is in a loop.
 const LINES_MAX: usize = 50_000;
 
@@ -28,15 +32,21 @@ pub(crate) struct PortSetup {
     /// The real time that one answer may take.
     pub(crate) patience: Duration,
     pub(crate) features: ServerFeatures,
+    pub(crate) known: Arc<KnownFailures>,
 }
 
 impl PortSetup {
     /// A port has no HTTP response that declares its extensions, so a client asks for them.
-    pub(crate) fn detect(command: String, patience: Duration) -> Result<Self, Violation> {
+    pub(crate) fn detect(
+        command: String,
+        patience: Duration,
+        known: KnownFailures,
+    ) -> Result<Self, Violation> {
         let mut setup = Self {
             command,
             patience,
             features: ServerFeatures::default(),
+            known: Arc::new(known),
         };
         let (mut port, conn) = (Port::new(&setup), ConnId(0));
         port.start(&json!({ "uid": "43560fd413d47d947af72a511e7a0874" }), 0)?;
@@ -58,12 +68,12 @@ impl PortSetup {
     }
 }
 
-/// The program of one run.
+/// The program of one server in one run.
 pub(crate) struct Port {
     program: Program,
     lines: usize,
     /// The time that the port has reached.
-    time: Time,
+    pub(crate) time: Time,
     /// The last line and the actions of its answer, until a recording takes them.
     pub(crate) exchange: Option<(String, Vec<Value>)>,
 }
@@ -97,6 +107,10 @@ impl Port {
         }
     }
 
+    pub(crate) fn set_clock(&mut self, seconds: i64) -> Result<Vec<PortAction>, Violation> {
+        self.ask(format!(r#"{{"clock":{seconds}}}"#))
+    }
+
     pub(crate) fn handle(&mut self, event: &Event) -> Result<Vec<PortAction>, Violation> {
         lines::write_event(event).map_or(Ok(Vec::new()), |line| self.ask(line))
     }
@@ -118,6 +132,11 @@ impl Port {
         }
         self.exchange = Some((line, values));
         Ok(actions)
+    }
+
+    /// Adds the last lines to a violation.
+    pub(crate) fn explain(&mut self, violation: &Violation) -> Violation {
+        self.program.fail(violation.property, &violation.evidence)
     }
 
     /// Reports a problem of the last answer.

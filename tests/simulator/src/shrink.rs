@@ -1,5 +1,6 @@
 //! Makes a failing plan as small as possible.
 
+use crate::duties::drill::Drill;
 use crate::plan::{Plan, Target};
 
 /// Applies each simplification after which the plan `still_fails`, until none is left.
@@ -47,9 +48,31 @@ pub(crate) fn shrink(mut plan: Plan, still_fails: impl Fn(&Plan) -> bool) -> Pla
     }
 }
 
+/// Removes steps for as long as the drill `still_fails`. Each attempt starts a program, so their number is limited.
+pub(crate) fn shrink_drill(mut drill: Drill, still_fails: impl Fn(&Drill) -> bool) -> Drill {
+    let mut attempts = 0..100;
+    for length in [128, 64, 32, 16, 8, 4, 2, 1, 1] {
+        for (start, _) in (0..drill.steps.len())
+            .step_by(length)
+            .rev()
+            .zip(&mut attempts)
+        {
+            let mut shorter = drill.clone();
+            shorter
+                .steps
+                .drain(start..drill.steps.len().min(start + length));
+            if still_fails(&shorter) {
+                drill = shorter;
+            }
+        }
+    }
+    drill
+}
+
 /// A neighbour takes over the server's links, readers and steps.
 fn remove_server(Plan { setup, steps }: &mut Plan, removed: usize) {
-    if setup.servers.len() == 1 || setup.servers[removed].is_port {
+    let ports = setup.servers.iter().filter(|server| server.is_port).count();
+    if setup.servers.len() == 1 || setup.servers[removed].is_port && ports == 1 {
         return;
     }
     let heir = setup

@@ -26,6 +26,7 @@ mod damage;
 mod members;
 mod mesh;
 mod migration;
+mod monitors;
 mod network;
 mod peering;
 mod ports;
@@ -47,6 +48,17 @@ pub(crate) struct Outcome {
     pub(crate) story: Vec<String>,
     /// Empty unless the run was recorded.
     pub(crate) trace: Trace,
+}
+
+impl Default for Outcome {
+    fn default() -> Self {
+        Self {
+            verdict: Ok(()),
+            coverage: Coverage::default(),
+            story: Vec::new(),
+            trace: Trace::default(),
+        }
+    }
 }
 
 /// How much of a run its story tells.
@@ -86,7 +98,8 @@ struct World<'a> {
     open_pipes: BTreeSet<usize>,
     members: Vec<Member>,
     watchers: Vec<Watcher>,
-    port: Option<Port>,
+    /// By server.
+    ports: BTreeMap<usize, Port>,
     ledger: Ledger<'a>,
     /// If it is present, it judges the run instead of the ledger.
     traffic: Option<Traffic>,
@@ -199,7 +212,7 @@ impl<'a> World<'a> {
             open_pipes: BTreeSet::new(),
             members: Vec::new(),
             watchers: Vec::new(),
-            port: None,
+            ports: BTreeMap::new(),
             ledger: Ledger::new(setup),
             traffic: (setup.properties != Properties::History).then(Traffic::default),
             early_violation: None,

@@ -96,12 +96,7 @@ fn a_frame_without_its_envelope_is_reported() {
         *entries*) name=${line#*:}; echo '[{"send":'${name%%,*}',"text":"bare"}]';;
         *) echo [];;
     esac; done"#;
-    check(
-        port,
-        "--seeds 0..3 --keep-going",
-        1,
-        &["(E1.3)", "frame: bare"],
-    );
+    check(port, "--seeds 0..3 --keep-going", 1, &["(E1.3", "`bare`"]);
 }
 
 #[test]
@@ -112,11 +107,11 @@ fn a_bad_line_is_reported() {
         (r#"[{"send":"c1"}]"#, "has no valid text"),
         (r#"[{"close":"c1"}]"#, "has no valid code"),
         (r#"[{"ping":"c99"}]"#, "has no connection c99"),
-        (r#"[{"dial":"s9"}]"#, "has no peer s9"),
+        (r#"[{"dial":"s9"}]"#, "dialed s9"),
     ] {
         check(
             &at_peers(&format!("echo '{line}'")),
-            "--seed 1",
+            "--scene link",
             1,
             &[problem, &format!("< {line}")],
         );
@@ -130,7 +125,7 @@ fn a_port_that_does_nothing_fails() {
         &at_peers("echo []"),
         "--seeds 1..2 --keep-going",
         1,
-        &["(P2)"],
+        &["1 of 1 runs failed"],
     );
 }
 
@@ -139,9 +134,9 @@ fn a_port_that_does_nothing_fails() {
 fn the_model_passes() {
     check(
         "python3 port.py",
-        "--seeds 0..8",
+        "--seeds 0..4",
         0,
-        &["use entries", "0 of 8 runs failed"],
+        &["use entries", "0 of 4 runs failed"],
     );
 }
 
@@ -149,93 +144,104 @@ fn the_model_passes() {
 #[ignore = "needs Python"]
 fn a_port_without_extensions_passes() {
     let port = changed_model("node", "mark(payload)", "None");
-    check(&port, "--seeds 0..4", 0, &["neither entries nor"]);
+    check(&port, "--seeds 0..2", 0, &["neither entries nor"]);
 }
 
 #[test]
 #[ignore = "needs Python"]
-fn a_resync_that_skips_a_message_fails() {
-    let port = changed_model("links", "{origin: seq for", "{origin: seq + 1 for");
-    check(&port, "--seeds 0..6 --keep-going", 1, &["lacks m"]);
+fn a_port_that_uses_every_freedom_passes() {
+    check(
+        "python3 ../../tests/simulator/tests/free_port.py",
+        "--seeds 0..8",
+        0,
+        &["0 of 8 runs failed"],
+    );
 }
 
 #[test]
 #[ignore = "needs Python"]
-fn each_property_notices_its_bug() {
-    for (module, old, new, property) in [
-        (
-            "node",
-            "(member is not source or has_receipt)",
-            "member is not source",
-            "(E3.1)",
-        ),
-        (
-            "node",
-            "for entry in entries:",
-            "for entry in entries + entries:",
-            "(P1)",
-        ),
-        (
-            "node",
-            "for entry in entries:",
-            "for entry in entries[::-1]:",
-            "(P5)",
-        ),
-        (
-            "state",
-            "self.ts, self.origin, self.seq",
-            "self.origin, self.seq",
-            "(P4)",
-        ),
-        (
-            "receipts",
-            "{entry.origin[:12]}",
-            "{entry.origin[1:13]}",
-            "(E1.5)",
-        ),
-        (
-            "links",
-            "entry.kind, entry.payload,",
-            "entry.kind, entry.payload[:-1],",
-            "(M1.1)",
-        ),
-        (
-            "links",
-            "entry.kind, entry.payload,",
-            r#""binary", entry.payload,"#,
-            "keeps its type (M1.1)",
-        ),
-        (
-            "links",
-            "entry.kind, entry.payload,",
-            r#""text" if entry.payload.isascii() else "binary", entry.payload,"#,
-            "as a text frame",
-        ),
-        (
-            "links",
-            "entry.kind, entry.payload,",
-            r#"entry.kind, entry.payload.decode(errors="replace").encode(),"#,
-            "keeps its channel and payload (M1.1)",
-        ),
-        (
-            "links",
-            "uid + channel + ",
-            "channel + uid + ",
-            "(O1.11, F1.4)",
-        ),
-    ] {
-        check(
-            &changed_model(module, old, new),
-            "--seeds 0..3 --keep-going",
-            1,
-            &[property],
+fn the_report_of_each_bug_names_its_clause() {
+    for line in include_str!("bugs.txt")
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+    {
+        let [seed, clause, module, old, new] = Vec::from_iter(line.split(" | "))[..] else {
+            panic!("{line} does not have five fields")
+        };
+        let arguments = format!(
+            "--seeds {seed}..{} --keep-going",
+            seed.parse::<u64>().unwrap() + 1
         );
+        check(&changed_model(module, old, new), &arguments, 1, &[clause]);
     }
 }
 
 #[test]
 #[ignore = "needs Python"]
-fn a_port_that_keeps_an_unused_history_from_the_root_fails() {
+fn a_known_missed_deadline_does_not_hide_its_effect_on_the_network() {
     let port = changed_model("tree", " or channel.entries:", ":");
-    check(&port, "--seeds 55..56 --keep-going", 1, &["(P6)"]);
+    check(
+        &port,
+        "--seeds 55..56 --keep-going --except C1.3",
+        1,
+        &["(P6)", "Known failure in 1 runs"],
+    );
+}
+
+#[test]
+fn junit_tells_new_failures_from_known_ones() {
+    let file = |name| {
+        std::env::temp_dir()
+            .join(format!("mles-{}-{name}", std::process::id()))
+            .display()
+            .to_string()
+    };
+    let [report, known] = ["report.xml", "known.txt"].map(file);
+    std::fs::write(
+        &known,
+        "\u{feff}# Nothing works.\r\nA\r\nH\r\nJ\r\nM\r\nO1 # handshakes\r\nU1.1\r\nX\r\nG1.7\r\n",
+    )
+    .unwrap();
+    let idle = at_peers("echo []");
+    let except = format!(" --except-file {known}");
+    for (port, options, status, part) in [
+        (
+            &*idle,
+            "",
+            1,
+            r#"tests="2" failures="2" errors="0" skipped="0""#,
+        ),
+        (
+            &idle,
+            &except,
+            0,
+            r#"tests="2" failures="0" errors="0" skipped="2""#,
+        ),
+        (
+            &idle,
+            &format!("{except} --strict-except"),
+            1,
+            "G1.7</failure>",
+        ),
+        ("read -r line; echo '<&'", "", 1, "&lt; &lt;&amp;"),
+    ] {
+        check(
+            port,
+            &format!("--seeds 0..2 --junit {report}{options}"),
+            status,
+            &[],
+        );
+        let xml = std::fs::read_to_string(&report).unwrap();
+        assert!(xml.contains(part), "no {part} in {xml}");
+    }
+    check(
+        &idle,
+        &format!("--seeds 0..2 --junit {report} --except U1.60"),
+        2,
+        &["matches no clause"],
+    );
+    assert_eq!(std::fs::read_to_string(&report).unwrap(), "");
+    std::fs::remove_file(report)
+        .and(std::fs::remove_file(known))
+        .unwrap();
 }

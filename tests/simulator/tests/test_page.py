@@ -249,8 +249,8 @@ class Page(unittest.TestCase):
         esac; done"""
         self.open_file("--scene", "alice-and-bob", "--node", port, status=1)
         self.save("violation")
-        self.assertIn("its own message (P1)", self.each("#violation:not([hidden])")[0])
-        self.assertEqual(self.each(".client.marked .name, .client .entry.marked text"), ["Alice", "Hello?"])
+        self.assertIn("does not return to its sender (M1.2", self.each("#violation:not([hidden])")[0])
+        self.assertEqual(self.each(".server.marked .name, .server .entry.marked text"), ["Server 0", "Hello?"])
         self.assertEqual(self.each("img"), [])
         self.click("#follow")
         self.assertEqual(self.each("#inspector h2"), ["Alice → Server 0: Hello?"])

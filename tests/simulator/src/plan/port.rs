@@ -1,4 +1,4 @@
-//! Derives a plan in which one server is a port. It uses only the client protocol and peering.
+//! Derives a plan in which one, several or all servers are ports. It uses only the client protocol and peering.
 
 use fastrand::Rng;
 
@@ -37,7 +37,11 @@ impl Plan {
             keep: vec![""; channels],
             skew: pick(rng, &[0, 0, 20 * MILLISECOND, SKEW_MAX]),
             is_replica: false,
-            is_port: index == port_server,
+            is_port: match seed % 10 {
+                2 | 6 => index % 2 == port_server % 2,
+                3 | 8 => true,
+                _ => index == port_server,
+            },
         }));
         let members = Vec::from_iter(
             (0..4).map(|_| ReaderSetup::usual(below(rng, count), below(rng, channels))),

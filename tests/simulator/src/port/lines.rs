@@ -1,11 +1,11 @@
 //! Writes events and reads actions in the format of `spec/oracle.md`.
 
 use data_encoding::HEXLOWER;
-use mles_sansio::{Ending, Event, Frame, Kind, Nonces, Role};
+use mles_sansio::{Ending, Event, Fault, Frame, Kind, Nonces, Role};
 use serde_json::{Value, json};
 
 /// Limit on the field `length`.
-const LENGTH_MAX: u64 = 16 << 20;
+const LENGTH_MAX: u64 = (16 << 20) + 1;
 
 /// The connection `c7` writes to pipe 7, and the peer `s2` is server 2.
 pub(crate) enum PortAction {
@@ -13,6 +13,15 @@ pub(crate) enum PortAction {
     Ping(usize),
     Close(usize, u16),
     Dial(usize),
+}
+
+impl PortAction {
+    pub(crate) fn connection(&self) -> Option<usize> {
+        match self {
+            Self::Send(pipe, _) | Self::Ping(pipe) | Self::Close(pipe, _) => Some(*pipe),
+            Self::Dial(_) => None,
+        }
+    }
 }
 
 /// The verb is the first field. `None` for events that only real outboxes and timers need.
@@ -39,6 +48,12 @@ pub(super) fn write_event(event: &Event) -> Option<String> {
         },
         Event::Frame { conn, frame } => {
             let payload = match frame.kind {
+                Kind::Text
+                    if frame.payload.len() >= 1000
+                        && frame.payload.iter().all(|byte| *byte == b'x') =>
+                {
+                    format!(r#""length":{}"#, frame.payload.len())
+                }
                 Kind::Text => format!(
                     r#""text":{}"#,
                     json!(String::from_utf8_lossy(&frame.payload))
@@ -52,6 +67,17 @@ pub(super) fn write_event(event: &Event) -> Option<String> {
         }
         Event::Heard { conn } => format!(r#""heard":"c{}""#, conn.0),
         Event::Pong { conn } => format!(r#""pong":"c{}""#, conn.0),
+        Event::Overrun { conn } => format!(r#""overrun":"c{}""#, conn.0),
+        Event::Drained { conn } => format!(r#""drained":"c{}""#, conn.0),
+        Event::Faulted { conn, fault } => {
+            let name = match fault {
+                Fault::Protocol => "protocol",
+                Fault::NotUtf8 => "not_utf8",
+                Fault::TooBig => "too_big",
+                Fault::NoRoom => "no_room",
+            };
+            format!(r#""fault":"c{}","is":"{name}""#, conn.0)
+        }
         Event::Closed { conn, how } => match how {
             Ending::CloseFrame(code) => format!(r#""closes":"c{}","code":{code}"#, conn.0),
             _ => format!(r#""lost":"c{}""#, conn.0),

@@ -27,3 +27,21 @@ pub(crate) fn text_of(id: &str) -> Option<String> {
     }
     Some(text.replace(['`', '*'], ""))
 }
+
+fn is_id(word: &str) -> bool {
+    matches!(word.as_bytes(), [b'A'..=b'Z', b'0'..=b'9', ..])
+}
+
+/// All clauses, and the properties of peering.
+pub(crate) fn ids() -> impl Iterator<Item = &'static str> {
+    let lines = PAGES.iter().flat_map(|page| page.lines());
+    lines
+        .filter_map(|line| line.strip_prefix("**")?.split(['*', ' ']).next())
+        .filter(|word| is_id(word))
+}
+
+/// The clauses in parentheses at the end of a property.
+pub(crate) fn named_in(property: &str) -> impl Iterator<Item = &str> {
+    let list = property.rsplit_once('(').map_or("", |(_, list)| list);
+    list.split([',', ' ', ')']).filter(|word| is_id(word))
+}

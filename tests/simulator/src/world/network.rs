@@ -51,6 +51,13 @@ pub(super) struct Pipe {
 }
 
 impl Pipe {
+    /// Whether the sender waits for the socket.
+    pub(super) fn is_busy(&self) -> bool {
+        self.queue
+            .iter()
+            .any(|queued| matches!(queued.packet, Packet::Written | Packet::Reset))
+    }
+
     pub(super) fn carries(&self, flight: usize) -> bool {
         self.queue
             .iter()
@@ -90,6 +97,11 @@ impl World<'_> {
     }
 
     pub(super) fn write(&mut self, pipe: usize, packet: Packet) {
+        if let End::Process(process) = self.pipes[pipe].from
+            && let Some(observer) = self.processes[process].node_observer()
+        {
+            observer.note_packet(pipe, &packet);
+        }
         if !self.open_pipes.contains(&pipe) {
             return;
         }

@@ -1,6 +1,6 @@
 //! The end of a run that is judged by the properties of `spec/peering.md`.
 
-use mles_sansio::Node;
+use mles_sansio::{Node, NodeId};
 
 use super::{Detail, World};
 use crate::ledger::Violation;
@@ -77,16 +77,18 @@ impl World<'_> {
             .collect()
     }
 
-    /// The process above a server. All neighbours of a port are our nodes, and they know its place.
+    /// The process above a server. The place of a port follows from its frames.
     pub(super) fn upstream_of(&self, server: usize) -> Option<usize> {
         let own = &self.processes[self.servers[server].process?];
-        let upstream = own.inspect(Node::upstream);
-        self.processes.iter().position(|other| match upstream {
-            Some(uid) => uid == Some(other.uid),
-            None => {
-                other.inspect(|node| node.links().any(|link| link == (own.uid, true))) == Some(true)
-            }
-        })
+        let upstream = match own.inspect(Node::upstream) {
+            Some(uid) => uid?,
+            None => NodeId(
+                u128::from_str_radix(own.observer.as_ref()?.monitor.upstream_uid()?, 16).ok()?,
+            ),
+        };
+        self.processes
+            .iter()
+            .position(|other| other.uid == upstream)
     }
 
     /// Waits until the servers have been one unchanged tree for a while. Returns the root.

@@ -14,10 +14,11 @@ use mles_server::SideEffect;
 use mles_server::internal::Services;
 use mles_server::peers::registry::DialTarget;
 
+use super::monitors::Observer;
 use super::network::{End, Packet};
-use super::{Detail, Event, World, abort};
+use super::{Detail, Event, World};
 use crate::coverage::Rare;
-use crate::ledger::{Id, Receipt, Violation, number_in};
+use crate::ledger::{Id, Receipt, number_in};
 use crate::machine::lock;
 use crate::plan::{CHANNELS, MILLISECOND};
 use crate::threads::Threads;
@@ -30,6 +31,7 @@ pub(super) struct Process {
     pub(super) services: Option<Services>,
     /// The inbox of a running port.
     pub(super) port_inputs: Option<VecDeque<Input>>,
+    pub(super) observer: Option<Observer>,
     is_keep_off: bool,
     groups: BTreeMap<ConnId, GroupId>,
     fetches: VecDeque<Fetch>,
@@ -52,6 +54,7 @@ impl Process {
             uid,
             port_inputs: services.is_none().then(VecDeque::new),
             services,
+            observer: None,
             is_keep_off,
             groups: BTreeMap::new(),
             fetches: VecDeque::new(),
@@ -73,17 +76,27 @@ impl Process {
         self.port_inputs.as_mut()?.pop_front()
     }
 
+    /// A port needs no notes, because each of its answers is judged at once.
+    pub(super) fn node_observer(&mut self) -> Option<&mut Observer> {
+        self.observer.as_mut().filter(|_| self.services.is_some())
+    }
+
     fn queue(&mut self, input: impl Into<Input>) {
+        let input = input.into();
+        if let (Some(observer), Input::Event(event)) = (self.node_observer(), &input) {
+            observer.events.push(event.clone());
+        }
         if let Some(services) = &self.services {
-            services.inbox().send(input.into());
+            services.inbox().send(input);
         } else if let Some(inputs) = &mut self.port_inputs {
-            inputs.push_back(input.into());
+            inputs.push_back(input);
         }
     }
 }
 
 impl World<'_> {
     pub(super) fn input(&mut self, process: usize, input: impl Into<Input>) {
+        self.fire_due_timers(process);
         self.processes[process].queue(input);
         self.settle(process);
     }
@@ -101,16 +114,20 @@ impl World<'_> {
             let instructions = std::mem::take(&mut *lock(&threads.instructions));
             let effects = std::mem::take(&mut *lock(&threads.effects));
             if instructions.is_empty() && effects.is_empty() {
+                self.judge_node(index, &[]);
                 break;
             }
             instructions
                 .into_iter()
                 .for_each(|instruction| self.execute(index, instruction));
+            let mut dials = Vec::new();
             for effect in effects {
                 if let SideEffect::Dial(DialTarget::Peer(peer)) = effect {
-                    self.dial(index, peer.0 as usize);
+                    dials.push(peer.0 as usize);
                 }
             }
+            self.judge_node(index, &dials);
+            dials.into_iter().for_each(|peer| self.dial(index, peer));
         }
         let (now, process) = (self.now(), &mut self.processes[index]);
         let Some(services) = &process.services else {
@@ -148,7 +165,8 @@ impl World<'_> {
     }
 
     pub(super) fn fire_node_timer(&mut self, process: usize) {
-        self.input(process, NodeEvent::Timeout);
+        self.processes[process].queue(NodeEvent::Timeout);
+        self.settle(process);
     }
 
     pub(super) fn step_writer(&mut self, process: usize) {
@@ -269,28 +287,13 @@ impl World<'_> {
             }
             Action::Close { conn, why } => {
                 groups.remove(&conn);
-                self.process_closes(process, conn.0 as usize, why.code());
+                self.close(conn.0 as usize, Packet::Close(why.code()));
             }
             Action::StoreHistory { .. }
             | Action::Dial { .. }
             | Action::DialBridge { .. }
             | Action::Notice(_) => {}
         }
-    }
-
-    pub(super) fn process_closes(&mut self, process: usize, pipe: usize, code: u16) {
-        if self.traffic.is_some() && matches!(code, 4000 | 4001 | 4011 | 4012) {
-            let frame = self.pipes[pipe ^ 1].previous.as_ref();
-            let text = String::from_utf8_lossy(frame.map_or(&[], |frame| &frame.payload));
-            let server = self.processes[process].server;
-            return abort(Violation::new(
-                "servers send valid frames, and accept them (O1.11, F1.4)",
-                format!(
-                    "Server {server} closed a connection with {code} after this frame: {text:.400}"
-                ),
-            ));
-        }
-        self.close(pipe, Packet::Close(code));
     }
 
     fn send_live(&mut self, process: usize, conn: ConnId, frames: &Frames) {
@@ -341,7 +344,6 @@ impl World<'_> {
         }
         let incoming = &mut self.pipes[pipe ^ 1];
         incoming.awaits_resume = std::mem::take(&mut incoming.is_before_header) && !is_port;
-        incoming.previous = Some(frame.clone());
         if let Some(traffic) = self
             .traffic
             .as_mut()

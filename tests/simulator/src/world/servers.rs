@@ -15,12 +15,11 @@ use super::actors::server_key;
 use super::network::End;
 use super::processes::Process;
 use super::{Detail, World};
+use crate::duties::PEER_KEY;
 use crate::machine::{Clock, Machine, empty, lock};
 use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time, small_replica};
 use crate::threads::{Threads, WriterThread};
 use crate::trace::Tap;
-
-pub(super) const PEER_KEY: &str = "peers";
 
 pub(super) struct Server {
     pub(super) machine: Arc<Machine>,
@@ -124,6 +123,7 @@ impl World<'_> {
         self.processes
             .push(Process::new(server, threads, uid, services, is_keep_off));
         self.servers[server].process = Some(index);
+        self.observe(index);
         self.tell(Detail::Frames, || {
             format!("Process({index}) of server {server} has the id {uid}.")
         });

@@ -1,0 +1,88 @@
+"""The Python model, changed to use the freedom that each SHOULD and MAY leaves. Run it in spec/vectors."""
+
+import json
+import random
+import sys
+from collections.abc import Callable
+from importlib import import_module
+from typing import Any
+
+sys.path.insert(0, ".")
+# The model has no annotations.
+port: Any = import_module("port")
+receipts: Any = import_module("models.receipts")
+SECOND = 10**6
+
+
+class FreeNode(port.Node):  # type: ignore[misc]
+    def __init__(self, **settings: Any) -> None:
+        super().__init__(**settings)
+        self.random = random.Random(self.uid)
+        self.seq_floor = 1000  # S2.3
+
+    def handle(self, event: dict[str, Any]) -> list[dict[str, Any]]:
+        self.last_sent.clear()  # E3.5
+        actions = super().handle(event)
+        for action in actions:
+            if frame := action.pop("frame", None):
+                frame.pop("sent", None)  # E3.6
+                if "have" in frame:
+                    frame["have"][32 * "1"] = 0  # C1.4
+                action["text"] = json.dumps(dict(reversed(frame.items())) | {"note": [1]})  # F1.1
+        # The order between connections is free.
+        return sorted(actions, key=lambda action: action.get("send", action.get("close", "z")))
+
+    def at(self, time: int, do: Callable[[], None], latest: int | None = None) -> Any:
+        """A random delay can have either end of its range."""
+        return super().at(self.random.choice([time, latest or time]), do)
+
+    def replay(self, channel: Any, kept: Any = ()) -> list[Any]:
+        return list(channel.entries)  # J2.9
+
+    def lose(self, entries: list[Any]) -> Any:
+        return entries.pop(0)  # M3.12
+
+    def release_all(self, channel: Any, clause: str) -> None:
+        for member in channel.members.values():  # W1.2
+            self.release_soon(member, clause)
+
+    def release_soon(self, member: Any, clause: str) -> None:
+        self.at(self.time + 20_000, lambda: self.release(member, clause))
+
+    def keep_alive(self, member: Any) -> None:
+        super().keep_alive(member)
+        self.ping(member, "K1.5")
+
+    def keep_link(self, link: Any) -> None:
+        """Closes a silent link after exactly 20 s (U1.6), and repeats an unchanged path (R1.4)."""
+
+        def check() -> None:
+            if link.name in self.connections and link.heard + 20 * SECOND <= self.time:
+                self.close(link, 4005, "U1.6")
+
+        super().keep_link(link)
+        self.at(link.heard + 20 * SECOND, check)
+        if link.end == "upper" and self.time - link.since < 10 * SECOND:
+            link.controls.append("path")
+
+    def turned(self, link: Any, path: list[str]) -> None:
+        if self.entries or link.end != "upper":
+            super().turned(link, path)
+        else:
+            self.close(link, 1000, "G1.11")
+
+    def serve(self, link: Any, lane: Any, channel: Any) -> None:
+        """Never trusts its clock (S2.5), and serves the channels in turn (S1.3)."""
+        self.latest, self.jumped_at = 0, self.time
+        link.lanes[channel.name] = link.lanes.pop(channel.name)
+        super().serve(link, lane, channel)
+
+
+def envelope(**fields: object) -> str:
+    return json.dumps({name: value for name, value in reversed(fields.items()) if value is not None}) + "\n"  # E1.4
+
+
+receipts.envelope = envelope
+receipts.Reader.has = lambda _reader, _entry: False  # E2.1
+port.Node = FreeNode
+port.main()

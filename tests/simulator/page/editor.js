@@ -1,11 +1,11 @@
-// The forms that change a run, and the request that makes the simulator run it.
+// The forms and menus that change a run, and the request that makes the simulator run it.
 
 /**
- * @import {Actors, Run} from './trace.js'
+ * @import {Actor, Actors, Run} from './trace.js'
  * @typedef {{action: string, target: number, other: number, text: string}} Edit
  * @typedef {{scene: string, edits: (Edit & {at: number})[]}} Script
  */
-import { byId } from './dom.js';
+import { byId, html } from './dom.js';
 
 /** @param {(edit: Edit) => Promise<boolean>} apply Returns whether the edit was valid. */
 export function enableEditor(apply) {
@@ -22,6 +22,45 @@ export function enableEditor(apply) {
     });
     if (isValid && input) input.value = '';
   });
+}
+
+/**
+ * Opens the menu of a server on its card.
+ * @type {(server: Actor, card: Element, actors: Actors, apply: (edit: Edit) => void) => void}
+ */
+export function offerActions(server, card, actors, apply) {
+  const menu = byId('actions');
+  /** @type {(label: string, press: () => void) => Element} */
+  const item = (label, press) => {
+    const button = html('button', {}, label);
+    button.addEventListener('click', () => {
+      menu.hidePopover();
+      press();
+    });
+    return button;
+  };
+  /** @type {(label: string, action: string, other?: number) => Element} */
+  const edit = (label, action, other = 0) =>
+    item(label, () => apply({ action, target: server.index, other, text: '' }));
+  const strangers = Object.values(actors).filter(
+    ({ name, home }) => !home && name !== server.name && !server.peers.includes(name),
+  );
+  menu.ariaLabel = `Actions of ${server.name}`;
+  menu.replaceChildren(
+    ...(server.isUp ? [edit('Crash', 'crash')] : []),
+    edit('Restart', 'start'),
+    edit('Restart with an empty disk', 'wipe'),
+    ...strangers.map(({ name, index }) => edit(`Add ${name} as a peer`, 'add-peer', index)),
+    item('Add a client…', () => {
+      /** @type {HTMLSelectElement} */ (byId('home')).value = `${server.index}`;
+      byId('name').focus();
+    }),
+  );
+  menu.showPopover();
+  const { left, top } = card.getBoundingClientRect();
+  menu.style.left = `${Math.max(0, Math.min(left + 20, innerWidth - menu.offsetWidth))}px`;
+  menu.style.top = `${Math.max(0, Math.min(top + 34, innerHeight - menu.offsetHeight))}px`;
+  menu.querySelector('button')?.focus();
 }
 
 /** @param {Actors} actors */

@@ -1,12 +1,14 @@
 // Moves through a recorded run. Everything that the servers and clients do comes from the simulator.
 
 /**
- * @import {Run} from './trace.js'
+ * @import {Flight, Run} from './trace.js'
  * @import {Edit, Script} from './editor.js'
+ * @import {Controls} from './stage.js'
  */
 import { byId, html } from './dom.js';
-import { enableEditor, offerActors, simulate } from './editor.js';
+import { enableEditor, offerActions, offerActors, simulate } from './editor.js';
 import { inspect, inspectFlight, listSteps } from './inspector.js';
+import { outcomeOf } from './outcome.js';
 import { Stage } from './stage.js';
 import { actorsAt, arrivalAt, isMarked, secondsOf } from './trace.js';
 
@@ -47,13 +49,25 @@ const endOfChapter = (at) => stopUpTo(run.chapters[chapterOf(at)]?.last ?? Infin
 const markedStops = () => stops().filter((stop) => isMarked(run, arrivalAt(run, stop)?.message));
 const nextScene = () => data.scenes[data.scenes.findIndex(({ name }) => name === script.scene) + 1];
 
+/** @type {Controls} */
+const controls = {
+  toggleLine: (from, to, isCut) =>
+    applyEdit({ action: isCut ? 'heal' : 'cut', target: from.index, other: to.index, text: '' }),
+  offerActions(server, card) {
+    pause();
+    offerActions(server, card, actorsAt(run, position), applyEdit);
+  },
+};
+
 /** @param {Run} next */
 function open(next) {
   run = next;
-  stage = new Stage(run, (flight) => {
+  /** @param {Flight} flight */
+  const select = (flight) => {
     pause();
     inspectFlight(run, flight);
-  });
+  };
+  stage = new Stage(run, select, data.scenes.length ? controls : undefined);
   document.title = `${run.title} · Mles simulator`;
   byId('title').textContent = run.title;
   byId('guide').hidden = !run.chapters.length;
@@ -64,7 +78,11 @@ function open(next) {
   byId('follow').textContent = `Go to the next arrival of m${run.violation?.message}`;
   for (const button of byId('scenes').children)
     button.ariaCurrent = `${button.textContent === run.title}`;
-  go(run.chapters.length || run.violation ? endOfChapter(0) : 0);
+  byId('outcome').hidden = !script.edits.length || !!run.violation;
+  if (!script.edits.length) return go(run.chapters.length || run.violation ? endOfChapter(0) : 0);
+  const change = run.moments.map(({ isPlanned }) => isPlanned).lastIndexOf(true);
+  byId('outcome').replaceChildren(html('b', {}, run.moments[change].title), outcomeOf(run, change));
+  play(change);
 }
 
 /** @param {number} target */
@@ -123,7 +141,6 @@ function load(compose) {
     if (!result) return false;
     script = next;
     open(result);
-    if (script.edits.length) play(run.moments.map(({ isPlanned }) => isPlanned).lastIndexOf(true));
     return true;
   });
   return pending;
@@ -176,5 +193,6 @@ for (const { name, title } of data.scenes) {
   button.addEventListener('click', () => loadScene(name));
   byId('scenes').append(button);
 }
+byId('hint').hidden = !data.scenes.length;
 if (data.scenes.length) enableEditor(applyEdit);
 open(run);

@@ -3,6 +3,8 @@
 /**
  * @import {Actor, Actors, Flight, Message, Run} from './trace.js'
  * @import {Box, Layout, Point} from './layout.js'
+ * @typedef {{toggleLine: (from: Actor, to: Actor, isCut: boolean) => void,
+ *   offerActions: (server: Actor, card: Element) => void}} Controls
  */
 import { byId, classes, svg } from './dom.js';
 import { WIDTH, curveBetween, layOut, roomOn } from './layout.js';
@@ -36,8 +38,10 @@ export class Stage {
   /**
    * @param {Run} run
    * @param {(flight: Flight) => void} onSelect
+   * @param {Controls} [controls] Absent if the run cannot be changed.
    */
-  constructor(run, onSelect) {
+  constructor(run, onSelect, controls) {
+    this.controls = controls;
     this.run = run;
     this.onSelect = onSelect;
     this.layout = layOut(run);
@@ -69,7 +73,7 @@ export class Stage {
     );
     byId('stage').replaceChildren(
       svg('marker', arrow, svg('path', { d: 'M0 0L5 2.5L0 5z' })),
-      ...wires(actors, boxes),
+      ...wires(actors, boxes, this.controls),
       ...Object.keys(boxes).map((key) =>
         this.#card(key, actors[key], boxes[key], key === arrival?.to),
       ),
@@ -127,6 +131,11 @@ export class Stage {
     }
     if (!client && (isRoot || !isUp))
       card.append(this.#pill('badge', isUp ? 'root' : 'down', { x: width - 33, y: 19 }));
+    if (!client && this.controls) {
+      makeButton(card, actor.name, () => this.controls?.offerActions(actor, card));
+      // A button would hide the history from screen readers.
+      Object.assign(card, { role: 'group', ariaDescription: 'Press Enter for actions' });
+    }
     return card;
   }
 
@@ -223,8 +232,8 @@ function assignBoxes(layout, actors, preferred) {
   return { boxes, notes };
 }
 
-/** @type {(actors: Actors, boxes: Record<string, Box>) => Element[]} */
-function wires(actors, boxes) {
+/** @type {(actors: Actors, boxes: Record<string, Box>, controls?: Controls) => Element[]} */
+function wires(actors, boxes, controls) {
   /** @type {[string, (actor: Actor) => (string | null)[]][]} A pair gets the first kind that applies. */
   const kinds = [
     ['cut', (actor) => actor.unreachable],
@@ -244,12 +253,20 @@ function wires(actors, boxes) {
         const [start, middle, end] = curveBetween(boxes[from], boxes[to]).map(
           ({ x, y }) => `${x} ${y}`,
         );
-        const path = svg('path', { class: `wire ${kind}`, d: `M${start}Q${middle} ${end}` });
+        const d = `M${start}Q${middle} ${end}`;
+        const path = svg('path', { class: `wire ${kind}`, d });
         if (kind === 'link') {
           path.setAttribute('marker-end', 'url(#arrow)');
           path.append(svg('title', {}, `${to} is the upstream of ${from}`));
         }
         paths.unshift(path);
+        if (!controls || actors[from].home) continue;
+        const label = `${kind === 'cut' ? 'Heal' : 'Cut'} the link between ${from} and ${to}`;
+        const area = svg('path', { class: 'switch', d }, svg('title', {}, label));
+        makeButton(area, label, () =>
+          controls.toggleLine(actors[from], actors[to], kind === 'cut'),
+        );
+        paths.push(area);
       }
     }
   }

@@ -10,12 +10,13 @@ use crate::scenes::Scene;
 use crate::trace::{MOMENTS_MAX, Moment, clauses};
 use crate::world::Outcome;
 
-const MODULES: [(&str, &str); 7] = [
+const MODULES: [(&str, &str); 8] = [
     ("dom.js", include_str!("../page/dom.js")),
     ("editor.js", include_str!("../page/editor.js")),
     ("inspector.js", include_str!("../page/inspector.js")),
     ("layout.js", include_str!("../page/layout.js")),
     ("main.js", include_str!("../page/main.js")),
+    ("outcome.js", include_str!("../page/outcome.js")),
     ("stage.js", include_str!("../page/stage.js")),
     ("trace.js", include_str!("../page/trace.js")),
 ];

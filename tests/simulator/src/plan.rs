@@ -296,7 +296,71 @@ impl fmt::Display for ReaderSetup {
         } else {
             CHANNELS[channel]
         };
-        write!(f, "{kind:?}, {channel}, server {server}, key {key:?}")
+        let reads = match kind {
+            Kind::Everything => "reads the whole archive of",
+            Kind::Usual => "joins",
+            Kind::Newest => "starts with the newest two messages of",
+            Kind::SendOnly => "only sends to",
+            Kind::Poller => "polls",
+            Kind::FeedOfNames => "reads a feed with the names of",
+            Kind::FeedOfPrefix => "reads a feed with a prefix for",
+            Kind::Pages => "reads the pages of",
+            Kind::Export => "exports",
+        };
+        let key = match key {
+            Key::Operator => "",
+            Key::Guest => ", with a guest's key",
+            Key::Revocable => ", with a revocable key",
+        };
+        write!(f, "{reads} {channel} on server {server}{key}")
+    }
+}
+
+impl fmt::Display for Limits {
+    /// One line for each limit that is not the usual one.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines = |limits: &Self| {
+            [
+                format!("A channel keeps {} messages in memory.", limits.window),
+                format!("A channel keeps {} bytes in memory.", limits.channel_bytes),
+                format!(
+                    "All channels keep {} bytes in memory.",
+                    limits.history_bytes
+                ),
+                format!("A link queues {} bytes.", limits.link_bytes),
+                format!("An outbox holds {} bytes.", limits.outbox),
+                format!(
+                    "An archive holds {} bytes.",
+                    limits.archive_bytes.unwrap_or(0)
+                ),
+                format!("The queues of storage are halved {} times.", limits.scale),
+            ]
+        };
+        let usual = lines(&Self::USUAL);
+        lines(self)
+            .iter()
+            .filter(|line| !usual.contains(line))
+            .try_for_each(|line| writeln!(f, "{line}"))
+    }
+}
+
+impl fmt::Display for ServerSetup {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let peers = Vec::from_iter(self.peers.iter().map(|peer| format!("server {peer}")));
+        let mut facts = vec![if peers.is_empty() {
+            "dials nobody".to_owned()
+        } else {
+            format!("dials {}", peers.join(" and "))
+        }];
+        let kept = CHANNELS
+            .iter()
+            .zip(&self.keep)
+            .filter(|(_, keep)| !keep.is_empty());
+        facts.extend(kept.map(|(channel, keep)| format!("keeps {channel} ({keep})")));
+        facts.extend(self.is_replica.then(|| "is a replica".to_owned()));
+        facts.extend((self.skew > 0).then(|| format!("is {} ahead", seconds(self.skew))));
+        let port = if self.is_port { "(the port) " } else { "" };
+        write!(f, "{port}{}", facts.join(", "))
     }
 }
 
@@ -306,25 +370,9 @@ impl fmt::Display for Plan {
         if self.setup.stage.is_some() {
             return Ok(());
         }
-        writeln!(f, "{:?}", self.setup.limits)?;
-        for (
-            index,
-            ServerSetup {
-                peers,
-                keep,
-                skew,
-                is_replica,
-                is_port,
-            },
-        ) in self.setup.servers.iter().enumerate()
-        {
-            writeln!(
-                f,
-                "Server {index}{} dials {peers:?}, keeps {keep:?}{}, and is {} ahead.",
-                if *is_port { " (the port)" } else { "" },
-                if *is_replica { " as a replica" } else { "" },
-                seconds(*skew)
-            )?;
+        write!(f, "{}", self.setup.limits)?;
+        for (index, server) in self.setup.servers.iter().enumerate() {
+            writeln!(f, "Server {index} {server}.")?;
         }
         for (target, all) in [
             (Target::Member, &self.setup.members),
@@ -336,7 +384,7 @@ impl fmt::Display for Plan {
                     .iter()
                     .any(|step| step.action.target() == target && step.target == index)
                 {
-                    writeln!(f, "{target:?} {index}: {reader}.")?;
+                    writeln!(f, "{target:?} {index} {reader}.")?;
                 }
             }
         }

@@ -140,17 +140,17 @@ pub(crate) static SCENES: [Scene; 5] = [
             },
             Chapter {
                 text: "A path lists the servers above a server, from the farthest to the nearest. \
-                       Each server reports its path to the server below. The paths grow until each \
-                       server finds itself in the report that it gets, which reveals the ring.",
+                       Each server reports its path to the server below. Each report that is now \
+                       on its way contains its own receiver, which will reveal the ring.",
                 edits: &[],
-                milliseconds: 100,
+                milliseconds: 50,
             },
             Chapter {
                 text: "Only one link has to go. Each server has a random hexadecimal id, shown \
                        below its name. The server with the greatest id closes its upstream link \
                        with the code 4010, which means “ring”, and becomes the root.",
                 edits: &[],
-                milliseconds: 160,
+                milliseconds: 210,
             },
             Chapter {
                 text: "The links now form a tree, and Alice and Bob join. The root dials its peer \

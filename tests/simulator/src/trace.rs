@@ -11,6 +11,7 @@ pub(crate) use tap::Tap;
 
 pub(crate) mod clauses;
 mod meaning;
+pub(crate) mod plain;
 mod tap;
 
 /// A recording ends after this many moments.
@@ -58,10 +59,10 @@ impl Call {
     ) -> Self {
         Self {
             actor: actor.to_owned(),
-            input: shorten(&format!("{input:?}")),
+            input: shorten(&plain::describe(input)),
             outputs: outputs
                 .into_iter()
-                .map(|output| shorten(&format!("{output:?}")))
+                .map(|output| shorten(&plain::describe(output)))
                 .collect(),
         }
     }

@@ -110,11 +110,11 @@ fn the_greatest_id_breaks_the_ring() {
     let greatest = SERVERS
         .into_iter()
         .max_by_key(|key| run.actor(1, key)["note"].as_str());
-    assert!(roots(2).is_empty());
+    assert!(roots(2).is_empty() && roots(3).is_empty());
     for (server, above) in [(0, 1), (1, 2), (2, 0)] {
         let report = format!("Server {above} → Server {server}: path [{server} ");
         assert!(
-            run.arrivals(3, "R1.4")
+            run.arrivals(4, "R1.4")
                 .iter()
                 .any(|title| title.starts_with(&report))
         );

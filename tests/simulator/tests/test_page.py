@@ -171,7 +171,7 @@ class Page(unittest.TestCase):
         shown = self.each("#inspector")
         self.assertRegex(
             shown[0],
-            r'(?s)Bytes\{"uid".*"peer":true.*Clause O1.2The dialer MUST.*Input of Server 0Event\(Frame.*Outputs.*Send',
+            r'(?s)Bytes\{"uid".*Clause O1.2The dialer MUST.*Input of Server 0frame \{"connection":\d.*Outputs.*send \{',
         )
         self.click("#step")
         self.assertEqual(self.each("#inspector"), shown)
@@ -181,10 +181,37 @@ class Page(unittest.TestCase):
         self.press("Enter")
         self.assertEqual(self.each("#inspector"), shown)
 
-    def test_a_long_input_is_folded(self) -> None:
-        self.assertNotIn("SetRules", self.each("#inspector", "element.innerText")[0])
-        self.click("#inspector details:first-of-type summary")
-        self.assertIn("SetRules", self.each("#inspector", "element.innerText")[0])
+    def test_an_input_without_outputs_is_folded(self) -> None:
+        self.assertNotIn("peers", self.each("#inspector", "element.innerText")[0])
+        self.click("#inspector details:last-of-type summary")
+        self.assertIn('peers {"peers":[]}', self.each("#inspector", "element.innerText")[0])
+
+    def await_outcome(self, change: str) -> Any:
+        self.browser.wait_for(f"document.querySelector('#outcome b')?.textContent.includes({change!r})")
+        self.play()
+        return self.each("#outcome", "element.lastChild.textContent")[0]
+
+    def test_a_click_cuts_and_heals_a_link(self) -> None:
+        self.choose(5)
+        self.click(".switch")
+        self.assertEqual(self.await_outcome("cut off"), "In the end, Server 1 is a root, and the network has 2 trees.")
+        self.save("cut")
+        self.assertEqual(sum("cannot reach" in step for step in self.each("#steps button")), 1)
+        self.click(".switch")
+        self.assertIn("Server 1 links to Server 0, and the network has one tree", self.await_outcome("again"))
+
+    def test_a_click_on_a_server_offers_its_actions(self) -> None:
+        self.choose(4)
+        self.click('[aria-label="Server 1"]')
+        self.save("actions")
+        self.assertIn("Add Server 2 as a peer", self.each("#actions:popover-open button"))
+        self.press("Enter")
+        self.assertIn("Server 1 is down, Alice is offline", self.await_outcome("crashes"))
+
+    def test_a_change_keeps_the_selected_servers(self) -> None:
+        self.choose(4)
+        self.edit("cut", target=1, other=2)
+        self.assertEqual(self.each("[aria-label=Links] select", "element.value"), ["1", "2"])
 
     def test_an_edit_in_the_past_replaces_the_future(self) -> None:
         self.choose(5)

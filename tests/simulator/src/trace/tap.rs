@@ -19,7 +19,7 @@ impl Tap {
         for message in &messages {
             let Message::Input(input) = message else {
                 // A job can run only once, so the copy cannot follow the node any further.
-                let input = format_args!("a job of another thread, whose steps are not recorded");
+                let input = format_args!("a job of another thread");
                 self.calls.push(Call::new(
                     &self.actor,
                     input,

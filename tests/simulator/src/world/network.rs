@@ -15,6 +15,16 @@ pub(super) enum End {
     Watcher(usize),
 }
 
+impl std::fmt::Display for End {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Process(index) => write!(f, "Process {index}"),
+            Self::Member(index) => write!(f, "Member {index}"),
+            Self::Watcher(index) => write!(f, "Watcher {index}"),
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) enum Packet {
     Frame(Frame),
@@ -243,10 +253,13 @@ impl World<'_> {
                         .trim_end()
                         .replace('\n', " ")
                 };
-                self.tell(Detail::Frames, || format!("{from:?} > {to:?}: {}", text()));
+                self.tell(Detail::Frames, || format!("{from} > {to}: {}", text()));
             }
-            Packet::Close(_) | Packet::Reset => {
-                self.tell(Detail::Frames, || format!("{from:?} > {to:?}: {packet:?}"))
+            Packet::Close(code) => {
+                self.tell(Detail::Frames, || format!("{from} > {to}: close {code}"))
+            }
+            Packet::Reset => {
+                self.tell(Detail::Frames, || format!("{from} > {to}: connection lost"))
             }
             Packet::Pong | Packet::Written | Packet::Drained => {}
         }

@@ -22,6 +22,7 @@ use crate::ledger::{Id, Receipt, number_in};
 use crate::machine::lock;
 use crate::plan::{CHANNELS, MILLISECOND};
 use crate::threads::Threads;
+use crate::trace::plain::describe;
 
 pub(super) struct Process {
     pub(super) server: usize,
@@ -203,7 +204,8 @@ impl World<'_> {
                 self.count(Rare::ArchiveIsBehind, progress == Progress::Behind);
                 self.count(Rare::ArchiveHasFailed, progress == Progress::Failed);
                 self.count(Rare::ArchiveHasHole, has_hole && progress == Progress::End);
-                self.tell(Detail::Frames, || format!("Process({index}) reads {count} messages for {:?}: {progress:?}, hole {has_hole}", fetch.id));
+                let hole = if has_hole { ", with a hole" } else { "" };
+                self.tell(Detail::Frames, || { let request = describe(fetch.id); let progress = describe(progress); format!("Process {index} reads {count} messages for request {request}: {progress}{hole}") });
             }
             self.processes[index].answer = Some(answer);
         }

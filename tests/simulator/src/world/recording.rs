@@ -17,6 +17,8 @@ pub(super) struct Recording {
     /// The pipe of each flight that has not ended.
     in_flight: BTreeMap<usize, usize>,
     used_pipes: BTreeSet<usize>,
+    /// The failed dials since the last step of the plan. Their repetitions are details.
+    failed_dials: BTreeSet<String>,
     /// How many texts of its header a client has got back, by the server's pipe. The last one ends the replay.
     markers: BTreeMap<usize, usize>,
     pub(super) received: BTreeMap<End, Vec<Message>>,
@@ -169,6 +171,11 @@ impl World<'_> {
             moment
                 .changes
                 .retain(|key, actor| recording.actors.get(key) != Some(actor));
+            if moment.is_planned {
+                recording.failed_dials.clear();
+            } else if moment.clause == Some("U1.3") && moment.changes.is_empty() {
+                moment.is_detail |= !recording.failed_dials.insert(moment.title.clone());
+            }
             recording.actors.extend(moment.changes.clone());
             let Trace { moments, flights } = &mut recording.trace;
             recording.in_flight.retain(|flight, pipe| {

@@ -125,7 +125,7 @@ impl World<'_> {
         self.servers[server].process = Some(index);
         self.observe(index);
         self.tell(Detail::Frames, || {
-            format!("Process({index}) of server {server} has the id {uid}.")
+            format!("Process {index} of server {server} has the id {uid}.")
         });
         self.input(index, self.rules());
         self.describe_process(index);

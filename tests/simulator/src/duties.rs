@@ -325,7 +325,9 @@ impl Monitor {
                 Reaction::Handshake => format!("send a handshake on c{conn}"),
             };
             if let Some(code) = closed {
-                let duty = if reaction == Reaction::Handshake {
+                let duty = if reaction == Reaction::Handshake
+                    || *code == 4001 && reaction != Reaction::Close(4000)
+                {
                     handshakes::duty_to_accept(*code)
                 } else {
                     duty

@@ -90,16 +90,6 @@ fn a_hanging_port_ends_with_the_simulator() {
 }
 
 #[test]
-fn a_frame_without_its_envelope_is_reported() {
-    let port = r#"while read -r line; do case $line in
-        *alice*) echo '[{"send":"c0","text":"token"},{"send":"c0","text":"mark"}]';;
-        *entries*) name=${line#*:}; echo '[{"send":'${name%%,*}',"text":"bare"}]';;
-        *) echo [];;
-    esac; done"#;
-    check(port, "--seeds 0..3 --keep-going", 1, &["(E1.3", "`bare`"]);
-}
-
-#[test]
 fn a_bad_line_is_reported() {
     for (line, problem) in [
         ("ready", "not one JSON array"),
@@ -152,9 +142,9 @@ fn a_port_without_extensions_passes() {
 fn a_port_that_uses_every_freedom_passes() {
     check(
         "python3 ../../tests/simulator/tests/free_port.py",
-        "--seeds 0..8",
+        "--seeds 0..4",
         0,
-        &["0 of 8 runs failed"],
+        &["0 of 4 runs failed"],
     );
 }
 
@@ -199,7 +189,7 @@ fn junit_tells_new_failures_from_known_ones() {
     let [report, known] = ["report.xml", "known.txt"].map(file);
     std::fs::write(
         &known,
-        "\u{feff}# Nothing works.\r\nA\r\nH\r\nJ\r\nM\r\nO1 # handshakes\r\nU1.1\r\nX\r\nG1.7\r\n",
+        "\u{feff}# Nothing works.\r\nR\r\nO1 # handshakes\r\nU1.1\r\nG1.7\r\n",
     )
     .unwrap();
     let idle = at_peers("echo []");

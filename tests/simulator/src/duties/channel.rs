@@ -64,6 +64,8 @@ pub(super) struct Channel {
     pub(super) history: Vec<usize>,
     pub(super) origins: BTreeMap<Uid, Newest>,
     pub(super) cutoff: u64,
+    /// The origins and numbers of the messages that the node had to drop, with the reason.
+    pub(super) dropped: BTreeMap<(Uid, u64), Duty>,
     /// The last `seq` that the node has assigned.
     pub(super) seq: u64,
     /// The entries before this index are from before the node may have forgotten the channel (M3.9).
@@ -207,6 +209,24 @@ impl Channel {
     }
 
     pub(super) fn check_have(&mut self, own: &Uid, have: &Vector, sent: &str) -> Verdict {
+        for (origin, seq) in have {
+            let accepted = if origin == own {
+                self.seq
+            } else {
+                self.origins.get(origin).map_or(0, |newest| newest.seq)
+            };
+            if let Some(duty) = self
+                .dropped
+                .get(&(origin.clone(), *seq))
+                .filter(|_| self.has_shown_seq && !self.is_restored)
+            {
+                require!(
+                    *seq == accepted,
+                    duty,
+                    "{sent}, but it had to drop number {seq} of {origin}."
+                );
+            }
+        }
         let shown = have.get(own).copied().unwrap_or(0);
         let duty = if self.has_shown_seq {
             "`have` shows the last number that the node has assigned or seen for itself (C1.4, M3.11, S1.4)"

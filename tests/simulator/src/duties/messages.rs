@@ -143,7 +143,12 @@ impl Monitor {
         }
         match self.admit(conn, &header) {
             Ok(()) => self.accept(Entry::new(header, frame.clone(), Source::Elsewhere)),
-            Err(duty) => self.dropped.push((frame.clone(), duty)),
+            Err(duty) => {
+                self.dropped.push((frame.clone(), duty));
+                self.channel(&header.channel)
+                    .dropped
+                    .insert((header.origin, header.seq), duty);
+            }
         }
     }
 

@@ -189,7 +189,7 @@ fn junit_tells_new_failures_from_known_ones() {
     let [report, known] = ["report.xml", "known.txt"].map(file);
     std::fs::write(
         &known,
-        "\u{feff}# Nothing works.\r\nR\r\nO1 # handshakes\r\nU1.1\r\nG1.7\r\n",
+        "\u{feff}# Nothing works.\r\nR\r\nO1 # handshakes\r\nU1.1\r\nX1.8\r\nG1.7\r\n",
     )
     .unwrap();
     let idle = at_peers("echo []");
@@ -226,7 +226,7 @@ fn junit_tells_new_failures_from_known_ones() {
     }
     check(
         &idle,
-        &format!("--seeds 0..2 --junit {report} --except U1.60"),
+        &format!("--seeds 0..2 --junit {report} --except ping"),
         2,
         &["matches no clause"],
     );

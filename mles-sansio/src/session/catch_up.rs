@@ -312,8 +312,11 @@ impl Sessions {
 
     /// Messages up to this time will never arrive. A catch-up reports that before its next batch.
     pub(super) fn note_gap_in_catch_up(&mut self, conn: ConnId, ts: u64) {
+        let watcher = self.session(conn).filter(|session| session.is_watcher);
+        let gaps_from = watcher.and_then(Session::gaps_from);
         if let Some(catch_up) = self.session_mut(conn).and_then(Session::catch_up_mut) {
-            catch_up.has_new_gap |= catch_up.plan.floor <= ts;
+            catch_up.has_new_gap |=
+                catch_up.plan.floor <= ts || gaps_from.is_some_and(|from| from <= ts);
         }
     }
 

@@ -23,7 +23,7 @@ impl Sessions {
         }
         send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
-            let is_concerned = session.is_live() && session.notices_from()? <= ts; // V2.4
+            let is_concerned = session.is_live() && session.gaps_from()? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
         });
     }
@@ -174,6 +174,16 @@ impl Session {
     /// If the session gets notices, the time from which losses concern it.
     pub(super) fn notices_from(&self) -> Option<u64> {
         self.numbering.as_ref()?.notices_from
+    }
+
+    /// A new loss from this time on causes a notice.
+    pub(super) fn gaps_from(&self) -> Option<u64> {
+        let from = self.notices_from()?;
+        Some(if self.numbering.as_ref()?.is_resumed_watcher {
+            self.hidden_before()
+        } else {
+            from
+        })
     }
 
     /// Whether it receives new messages.

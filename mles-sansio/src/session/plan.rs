@@ -327,6 +327,7 @@ impl Plan {
         }
         let known_state = self.notices().filter(|_| rights.may_read());
         numbering.notices_from = known_state.map(|_| outlook.wants_from);
+        numbering.is_resumed_watcher = outlook.overtaken.is_some();
         session.request_commit(cx, conn); // V7.2
         let Some(known_state) = known_state else {
             return Vec::new();

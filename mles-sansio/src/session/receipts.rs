@@ -28,6 +28,8 @@ pub(super) struct Numbering {
     pub(super) during_wait: Vec<u64>,
     /// If the session gets notices, the time from which losses concern it (V2.4).
     pub(super) notices_from: Option<u64>,
+    /// Such a session is owed late messages of any date (V6.6).
+    pub(super) is_resumed_watcher: bool,
     /// Present once the answer has promised storage reports (V7.1).
     pub(super) reports: Option<Reports>,
     /// The last message whose receipt has to come from the replay.
@@ -46,6 +48,7 @@ impl Numbering {
             count: 0,
             during_wait: Vec::new(),
             notices_from: None,
+            is_resumed_watcher: false,
             reports: None,
             awaits_receipt: None,
             since: None,

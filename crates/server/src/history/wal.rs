@@ -96,7 +96,8 @@ impl Log {
         let length = file.metadata().map_or(0, |file| file.len());
         let mut previous_sums = header.sums;
         let mut uncommitted = Vec::new();
-        let mut good_frames = 0;
+        // SQLite recovers only the frames before the first bad one.
+        let mut recovered_frames = 0;
         for (index, offset) in (0..u32::MAX).zip((HEADER as u64..length).step_by(frame.len())) {
             let is_good = file.read_exact_at(&mut frame, offset).is_ok()
                 && header.admits(&frame, previous_sums);
@@ -112,13 +113,13 @@ impl Log {
             if let page_count @ 1.. = number(&frame, 4) {
                 log.pages.extend(uncommitted.drain(..));
                 log.page_count = Some(page_count);
-                log.is_damaged = good_frames < index;
+                log.is_damaged = recovered_frames < index;
             }
-            good_frames += 1;
+            recovered_frames += u32::from(recovered_frames == index);
         }
         // SQLite syncs the header of a new log before it writes a frame.
         let has_begun = intact.is_some() || length > HEADER as u64;
-        log.is_damaged |= has_begun && Some(good_frames) < synced_frames;
+        log.is_damaged |= has_begun && Some(recovered_frames) < synced_frames;
         log
     }
 }

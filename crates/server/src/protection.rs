@@ -19,9 +19,9 @@ use crate::control::NodeHandle;
 use crate::history::counters::HistoryFile;
 use crate::inbox::Inbox;
 use crate::program::periodic::{self, Trigger};
-use partners::{Partner, Role};
+use partners::Partner;
 use record::Record;
-pub(crate) use report::Report;
+pub(crate) use report::{INCOMPLETE, Report, complete_until};
 
 mod partners;
 pub(crate) mod record;
@@ -70,6 +70,7 @@ impl Monitor {
             is_invited: invited_as.is_some(),
             partners: record.replicas.into_iter().map(Partner::from).collect(),
             record_error: saved.as_ref().err().cloned(),
+            ..Report::default()
         };
         Some(Arc::new(Self {
             node: NodeHandle::new(inbox.clone()),
@@ -97,7 +98,7 @@ impl Monitor {
         })
     }
 
-    /// The state at the last refresh.
+    /// The state at the last refresh, without the copies of the settings.
     pub(crate) fn report(&self) -> Report {
         lock(&self.report).clone()
     }
@@ -129,7 +130,7 @@ impl Monitor {
     pub(crate) fn forget(&self, name: &str) -> Result<bool, String> {
         self.refresh()?;
         let mut report = lock(&self.report);
-        let is_meant = |partner: &Partner| partner.role == Role::Replica && partner.name == name;
+        let is_meant = |partner: &Partner| partner.is_replica_named(name);
         let Some(index) = report.partners.iter().position(is_meant) else {
             return Ok(false);
         };

@@ -6,6 +6,7 @@ use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
 use mles_common::io::clock::Clock;
+use mles_common::io::thread::lock;
 use mles_connection::admission::Acceptor;
 use mles_connection::incoming::IncomingBudget;
 use mles_connection::internal::default_budget;
@@ -205,6 +206,7 @@ impl Server {
             );
         }
         let follower = prepare_replication(&settings, &ready, is_program)?;
+        lock(&ready.meter.follower).clone_from(&follower);
         if !is_released {
             let invited_as = follower.as_deref().map(Follower::name);
             let monitor = Monitor::new(&settings, invited_as, ready.meter.history_file(), inbox);
@@ -289,7 +291,6 @@ impl Server {
                 settings,
                 addresses,
                 restarter: restarter.clone(),
-                follower: follower.clone(),
             };
             stop.set_control(ControlService::start(
                 path,

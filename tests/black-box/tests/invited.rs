@@ -25,6 +25,8 @@ black_box::shared!(
     undoing_an_erase_keeps_the_replica_current,
     a_new_invitation_does_not_shorten_the_archive,
     a_backup_names_what_the_replica_lacks,
+    current_settings_do_not_hide_a_missing_link,
+    a_replica_without_its_main_server_warns_in_metrics_and_daily_backups,
     a_copy_with_wrong_names_is_not_saved,
     a_small_machine_gets_warnings,
     errors_change_nothing,
@@ -394,6 +396,50 @@ fn a_backup_names_what_the_replica_lacks(binary: &Binary) {
         drop(process);
         assert_says(&spare.try_backup(), 0, "can't confirm");
     }
+}
+
+#[track_caller]
+fn assert_problem_count(server: &Server, count: usize) {
+    let metrics = server.ask_metrics("GET /metrics");
+    let sample = format!("\nmles_replica_problems {count}\n");
+    assert!(metrics.text().contains(&sample), "{}", metrics.text());
+}
+
+fn current_settings_do_not_hide_a_missing_link(binary: &Binary) {
+    let main = Machine::with_settings(binary, "metrics = '127.0.0.1:0'\n");
+    let (server, _) = main.start_main();
+    let (_spare, replica) = main.add_replica("spare");
+    main.wait_until_protected();
+    let port = server.address().port();
+    replica.stop().assert_code(0);
+    server.stop().assert_code(0);
+    let _ = fs::remove_file(main.path("history.db-replicas.json")); // It may not exist yet.
+
+    let server = main.start_on(port);
+    main.wait_for_copy("spare", "current");
+    main.wait_for_output("status --json", "The replica spare is not connected");
+    assert_problem_count(&server, 1);
+    main.output(INVITE_BOB);
+    assert_problem_count(&server, 2);
+}
+
+fn a_replica_without_its_main_server_warns_in_metrics_and_daily_backups(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (server, _) = main.start_main();
+    let (spare, replica) = main.add_replica("spare");
+    replica.stop().assert_code(0);
+    main.destroy(server);
+    let settings = format!(
+        "metrics = '127.0.0.1:0'\nbackup = 'daily'\n{}",
+        spare.read("mles.toml")
+    );
+    fs::write(spare.path("mles.toml"), settings).unwrap();
+
+    let replica = spare.start_on(0);
+    // Neither messages nor settings are copied.
+    assert_problem_count(&replica, 2);
+    replica.wait_for_warning(&["--backup: the replica can't confirm"]);
+    replica.wait_for_warning(&["--backup: This replica is not connected"]);
 }
 
 fn a_copy_with_wrong_names_is_not_saved(binary: &Binary) {

@@ -82,8 +82,11 @@ impl Bundle {
                 bundle.add_data(name, &path, 0);
             }
         }
-        if let Some(file) = &inventory.history_file {
-            bundle.add_data(record::IN_BACKUP, &record::path(file), 0);
+        // A restore does not need this file, so its damage must not stop the copying of keys.
+        if let Some(path) = inventory.history_file.as_deref().map(record::path)
+            && record::is_readable(&path)
+        {
+            bundle.add_data(record::IN_BACKUP, &path, 0);
         }
         if let Some(cache) = inventory.path("cache").cloned().or_else(|| in_data("acme")) {
             bundle.add_data("acme", &cache, 2);

@@ -312,7 +312,7 @@ impl Restore<'_> {
         let revived = revived.transpose().map_err(at(history))?;
         let repeated = redelete::apply(history, &deletions, retentions).map_err(at(history))?;
         report.notes.push(match (revived, repeated) {
-            (Some(0), _) => "No message of the backup is known here as deleted. If a peer deletes messages after the start, repeat this restore.".to_owned(),
+            (Some(0), _) => "Revived nothing, because no message of this backup is known here as deleted. To undo a deletion, name a dated folder from before it. If a peer deletes messages after the start, repeat this restore.".to_owned(),
             (Some(count), _) => format!("Revived {count} of the backup's messages under new IDs, so that no peer deletes them again."),
             (None, 0) => "No later deletion is known here. If you have deleted messages since the backup, delete them again.".to_owned(),
             (None, _) => "The messages that were deleted after the backup stay deleted, unless you add --revive-messages.".to_owned(),

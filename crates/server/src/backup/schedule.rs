@@ -13,8 +13,11 @@ use jiff::Timestamp;
 use mles_common::io::thread::lock;
 
 use super::record::{Made, Record};
+use crate::cli::shared::terminal::one_line;
 use crate::config::inventory::Inventory;
+use crate::observe::metrics::Meter;
 use crate::program::periodic::{self, Trigger};
+use crate::protection::{INCOMPLETE, complete_until};
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY_SECONDS: i64 = 24 * 3600;
@@ -56,12 +59,13 @@ impl Backups {
     }
 
     /// The trigger retries a failed backup at once.
-    pub(crate) fn start(self: Arc<Self>) -> Result<Option<Trigger>, String> {
+    pub(crate) fn start(self: Arc<Self>, meter: Arc<Meter>) -> Result<Option<Trigger>, String> {
         let Some(directory) = self.inventory.path("backup").cloned() else {
             return Ok(None);
         };
         let work = move |is_asked| {
             if self.is_due(&directory, is_asked) {
+                warn_of_replica(&meter);
                 let failure = self.run(&directory).err();
                 *lock(&self.failure) = failure.clone().map(|why| (Instant::now(), why));
                 match failure {
@@ -143,6 +147,22 @@ impl Backups {
                 format!("The daily backup is {hours} h overdue. Check that its disk responds."),
             )
         })
+    }
+}
+
+/// A backup of an invited replica is only as complete as the replica was before it.
+fn warn_of_replica(meter: &Meter) {
+    let Some(report) = meter
+        .replication()
+        .filter(|report| report.own_settings.is_some())
+    else {
+        return;
+    };
+    if complete_until(&report.copies()).is_none() {
+        tracing::warn!("--backup: {INCOMPLETE}");
+    }
+    for (_, text) in report.warnings() {
+        tracing::warn!("--backup: {}", one_line(&text));
     }
 }
 

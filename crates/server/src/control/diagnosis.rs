@@ -80,7 +80,6 @@ impl Operator {
         self.check_replicas(&mut status);
         self.check_certificates(&mut status);
         self.check_peers(&mut status, &metrics);
-        self.check_settings_copies(&mut status);
         check_backups(&mut status, &metrics);
         check_push(&mut status, &metrics);
         if let Some(keys) = &metrics.keys {
@@ -229,20 +228,23 @@ impl Operator {
     }
 
     fn check_replicas(&self, status: &mut Status) {
-        let Some(monitor) = self.meter.protection.get() else {
-            return;
-        };
         let is_stuck = status
             .problems
             .iter()
             .any(|problem| problem.code == "not_responding");
-        if !is_stuck && let Err(why) = monitor.refresh() {
+        if !is_stuck
+            && let Some(monitor) = self.meter.protection.get()
+            && let Err(why) = monitor.refresh()
+        {
             status.fail(
                 "not_responding",
                 format!("The state of the replicas is unknown: {why}."),
             );
         }
-        let report = monitor.report();
+        let report = self.meter.replication().unwrap_or_default();
+        for (name, state) in report.settings_copies() {
+            status.settings_copies.push(state.status(name));
+        }
         if let Some(archive) = &mut status.archive {
             archive.copies = report.copies();
         }
@@ -309,24 +311,6 @@ impl Operator {
                 address(repair.source)
             );
             status.warn("repair_incomplete", text);
-        }
-    }
-
-    fn check_settings_copies(&self, status: &mut Status) {
-        let mut states = Vec::from_iter(self.follower.as_ref().map(|follower| follower.state()));
-        match self.meter.invited.get().map(|replicas| replicas.states()) {
-            Some(Ok(found)) => states.extend(found),
-            Some(Err(why)) => status.warn(
-                "settings_copy_behind",
-                format!("No replica can copy the settings and keys: {why}."),
-            ),
-            None => {}
-        }
-        for (name, state) in states {
-            status.settings_copies.push(state.status(&name));
-            if let Some((code, text)) = state.problem(&name) {
-                status.warn(code, text);
-            }
         }
     }
 

@@ -46,8 +46,6 @@ pub(crate) struct Operator {
     pub(crate) addresses: Vec<SocketAddr>,
     /// `None` if the server is a part of another program.
     pub(crate) restarter: Option<Arc<Restarter>>,
-    /// Present on an invited replica.
-    pub(crate) follower: Option<Arc<crate::invited::Follower>>,
 }
 
 impl Backend for Arc<Operator> {

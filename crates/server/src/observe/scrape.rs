@@ -24,7 +24,7 @@ pub fn serve(meter: &Arc<Meter>, listener: TcpListener) -> io::Result<()> {
         spawn("metrics", SERVICE, move || {
             loop {
                 if let Some(stream) = next(&listener) {
-                    let _ = answer(&stream, || meter.snapshot_with_storage().exposition());
+                    let _ = answer(&stream, || meter.exposition());
                 }
             }
         })?;

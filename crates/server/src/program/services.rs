@@ -50,7 +50,7 @@ impl Services {
             reloads.push(changed_settings::watch(loaded, *load)?);
         }
         if let Some(backups) = self.meter.backups.get() {
-            reloads.extend(backups.clone().start()?);
+            reloads.extend(backups.clone().start(self.meter.clone())?);
         }
         if let Some(monitor) = self.meter.protection.get()
             && self.config.peering.is_on()

@@ -52,6 +52,10 @@ impl Role {
 }
 
 impl Partner {
+    pub(super) fn is_replica_named(&self, name: &str) -> bool {
+        self.role == Role::Replica && self.name == name
+    }
+
     pub(super) fn is_remembered(&self) -> bool {
         self.role == Role::Replica && !self.is_duplicate
     }

@@ -42,6 +42,10 @@ pub(crate) fn path(history_file: &Path) -> PathBuf {
     with_suffix(history_file, "-replicas.json")
 }
 
+pub(crate) fn is_readable(path: &Path) -> bool {
+    Record::read(path).is_ok()
+}
+
 /// The host name, and a hash that tells equal host names apart. A replica with a new data disk gets the same name.
 pub(super) fn default_name(path: &Path) -> String {
     let system = rustix::system::uname();

@@ -7,12 +7,17 @@ use mles_sansio::internal::protection::{Coverage, Lack, Profile};
 use super::partners::{Partner, Role};
 use crate::config::units::show_size;
 use crate::control::{CopyStatus, CoverageStatus, LackStatus};
+use crate::invited;
 
 /// In microseconds.
 const MINUTE: u64 = 60_000_000;
 
 /// An older backlog causes a warning. Under steady traffic, confirmations are a minute apart (V10.4).
 const LAG_MAX: u64 = 3 * MINUTE;
+
+/// The warning for a replica's backup if [`complete_until`] returns `None`.
+pub(crate) const INCOMPLETE: &str =
+    "the replica can't confirm that it has all messages of the main server";
 
 /// The code and the text of a warning.
 type Warning = (&'static str, String);
@@ -24,6 +29,12 @@ pub(crate) struct Report {
     pub(super) is_invited: bool,
     pub(crate) partners: Vec<Partner>,
     pub(super) record_error: Option<String>,
+    /// The copy of the settings on this replica.
+    pub(crate) own_settings: Option<(String, invited::State)>,
+    /// The invited replicas, with their copies of the settings.
+    pub(crate) invited: Vec<(String, invited::State)>,
+    /// Why the invited replicas are unknown.
+    pub(crate) list_error: Option<String>,
 }
 
 /// One direction of a link: the holder has a copy of the owner's archive.
@@ -32,6 +43,7 @@ struct Direction<'a> {
     holder: &'a str,
     owner: &'a str,
     holder_profile: &'a Profile,
+    owner_profile: &'a Profile,
     /// Whether the holder is a replica of a server that requires keys.
     must_be_closed: bool,
     coverage: &'a Coverage,
@@ -54,44 +66,65 @@ impl Report {
         copies.collect()
     }
 
+    pub(crate) fn settings_copies(&self) -> impl Iterator<Item = &(String, invited::State)> {
+        self.own_settings.iter().chain(&self.invited)
+    }
+
     pub(crate) fn warnings(&self) -> Vec<Warning> {
-        let record = self.record_error.iter().map(|why| {
-            (
-                "replica_record_failed",
-                format!("The server can't remember its replicas: {why}."),
-            )
-        });
-        record
-            .chain(
-                self.partners
-                    .iter()
-                    .flat_map(|partner| self.warnings_of(partner)),
-            )
-            .collect()
+        let mut warnings = Vec::new();
+        if let Some(why) = &self.record_error {
+            let text = format!("The server can't remember its replicas: {why}.");
+            warnings.push(("replica_record_failed", text));
+        }
+        if let Some(why) = &self.list_error {
+            let text = format!("No replica can copy the settings and keys: {why}.");
+            warnings.push(("settings_copy_behind", text));
+        }
+        if self.is_replica && self.partners.is_empty() {
+            let text =
+                "This replica is not connected to an archive, so new messages are not copied.";
+            warnings.push(("replica_away", text.to_owned()));
+        }
+        for partner in &self.partners {
+            if !partner.is_linked {
+                warnings.push(away(partner.role, &partner.name));
+            }
+            warnings.extend(self.warnings_of(partner));
+        }
+        // A replica fetches the settings over HTTPS, which can work although its link never has.
+        for (name, _) in &self.invited {
+            if !self
+                .partners
+                .iter()
+                .any(|partner| partner.is_replica_named(name))
+            {
+                warnings.push(away(Role::Replica, name));
+            }
+        }
+        warnings.extend(
+            self.settings_copies()
+                .filter_map(|(name, state)| state.problem(name)),
+        );
+        warnings
     }
 
     fn warnings_of(&self, partner: &Partner) -> Vec<Warning> {
         let Partner { name, role, .. } = partner;
         let title = format!("{} {name}", role.name());
-        if !partner.is_linked {
-            let mut text = format!("The {title} is not connected, so new messages are not copied.");
-            if *role == Role::Replica {
-                text += &format!(" Start it, or run 'mles replica remove {name}'.");
-            }
-            return vec![("replica_away", text)];
-        }
         let Some(state) = &partner.state else {
             let text = format!(
                 "The {title} does not say what this replica lacks. Upgrade it to 0.4.0 or later."
             );
             return Vec::from_iter(
-                (*role == Role::Upstream).then_some(("replica_unconfirmed", text)),
+                (partner.is_linked && *role == Role::Upstream)
+                    .then_some(("replica_unconfirmed", text)),
             );
         };
         let there = Direction {
             holder: &format!("The {title}"),
             owner: "this server",
             holder_profile: &state.profile,
+            owner_profile: &self.own,
             must_be_closed: *role == Role::Replica && self.own.is_closed,
             coverage: &state.there,
         };
@@ -99,9 +132,13 @@ impl Report {
             holder: "This server",
             owner: &format!("the {title}"),
             holder_profile: &self.own,
+            owner_profile: &state.profile,
             must_be_closed: *role != Role::Replica && state.profile.is_closed,
             coverage: &state.here,
         };
+        if !partner.is_linked {
+            return Vec::from_iter(here.lacks());
+        }
         let warnings = [there, here].map(|copy| {
             [
                 copy.delay(partner.seen),
@@ -179,7 +216,10 @@ impl Direction<'_> {
             holder_profile,
             ..
         } = self;
-        holder_profile.is_full.then(|| {
+        // If the owner removes old messages as early as the holder, a higher limit does not help.
+        let keeps_less = !self.owner_profile.is_full
+            || holder_profile.keep_bytes < self.owner_profile.keep_bytes;
+        (holder_profile.is_full && keeps_less).then(|| {
             let limit = show_size(holder_profile.keep_bytes);
             let text = format!("{holder} has reached its --keep-bytes of {limit}, so it may lack old messages and files of {owner}. Raise that limit.");
             ("replica_full", text)
@@ -193,6 +233,28 @@ impl Direction<'_> {
             ("replica_open", text)
         })
     }
+}
+
+/// The time up to which a replica has all messages of its upstream, without any exception.
+pub(crate) fn complete_until(copies: &[CopyStatus]) -> Option<&str> {
+    let upstream = copies
+        .iter()
+        .find(|copy| copy.role == Role::Upstream.name())?;
+    let here = upstream.here.as_ref()?;
+    here.until
+        .as_deref()
+        .filter(|_| here.lacking == 0 && !here.is_full)
+}
+
+fn away(role: Role, name: &str) -> Warning {
+    let mut text = format!(
+        "The {} {name} is not connected, so new messages are not copied.",
+        role.name()
+    );
+    if role == Role::Replica {
+        text += &format!(" Start it and check its log, or run 'mles replica remove {name}'.");
+    }
+    ("replica_away", text)
 }
 
 fn describe_lack((channel, lack): &(Name, Lack)) -> String {

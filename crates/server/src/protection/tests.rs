@@ -1,6 +1,6 @@
 use std::net::Ipv4Addr;
 
-use super::partners::{State, plain_name, update};
+use super::partners::{Role, State, plain_name, update};
 use super::*;
 
 const MINUTE: u64 = 60_000_000;

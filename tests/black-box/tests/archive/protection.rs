@@ -11,6 +11,7 @@ black_box::pairs!(both_servers_name_what_the_replica_lacks);
 black_box::shared!(
     a_replica_is_missed_until_it_is_removed,
     an_open_and_full_replica_causes_warnings_on_both_servers,
+    full_archives_with_equal_limits_cause_no_warning,
     an_ordinary_peer_does_not_count_as_protection,
     the_stored_list_of_replicas_survives_a_restore,
 );
@@ -122,6 +123,13 @@ fn both_servers_name_what_the_replica_lacks(pair: &Pair) {
         &main,
         &format!("mles_replica_lacking_channels{{name={name},copy=\"there\"}} 3")
     ));
+    main.stop().assert_code(0);
+    spare.problem(&replica, "replica_away");
+    assert!(
+        spare
+            .problem(&replica, "replica_lacking")
+            .contains("'garden'")
+    );
 }
 
 fn an_open_and_full_replica_causes_warnings_on_both_servers(binary: &Binary) {
@@ -137,6 +145,29 @@ fn an_open_and_full_replica_causes_warnings_on_both_servers(binary: &Binary) {
         assert!(site.problem(&main, code).starts_with("The replica"));
         assert!(spare.problem(&replica, code).starts_with("This server"));
     }
+}
+
+fn full_archives_with_equal_limits_cause_no_warning(binary: &Binary) {
+    let [site, spare] = [binary; 2].map(Site::new);
+    let options = "--keep 1y --keep-bytes 1MiB";
+    let main = site.launch(options).below(&[]).start();
+    let replica = spare
+        .launch(options)
+        .line("--replica")
+        .below(&[&main])
+        .start();
+    for _ in 0..3 {
+        let id = post(&main, BOB, "family", photo("dog", 400_000));
+        until("a copy", || {
+            ask(&replica, BOB, &format!("GET family/messages/{id}")).status == 200
+        });
+    }
+    wait_until(
+        "two full archives",
+        || copies(&site, &main),
+        |copies| copies[0]["there"]["is_full"] == true && copies[0]["here"]["is_full"] == true,
+    );
+    assert!(problem_in(&site.status(&main), "replica_full").is_none());
 }
 
 fn an_ordinary_peer_does_not_count_as_protection(binary: &Binary) {
@@ -165,6 +196,12 @@ fn the_stored_list_of_replicas_survives_a_restore(binary: &Binary) {
     };
     fs::write(&file, "{").unwrap();
     assert!(problem_in(&status(), "replica_record_failed").is_some());
+    assert!(
+        !machine
+            .back_up(disk.path())
+            .join("data/replicas.json")
+            .exists()
+    );
 
     fs::write(&file, include_str!("replicas-1.json")).unwrap();
     let backup = machine.back_up(disk.path());

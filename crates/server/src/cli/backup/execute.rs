@@ -18,7 +18,8 @@ use crate::cli::{Arguments, Failure};
 use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
-use crate::control::{Client, CoverageStatus, Status};
+use crate::control::{Client, Status};
+use crate::protection::{INCOMPLETE, complete_until};
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
@@ -91,18 +92,10 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
 
 /// A backup of a replica is only as complete as the replica was before it.
 fn report_replica(status: &Status) {
-    let mut copies = status.archive.iter().flat_map(|archive| &archive.copies);
-    let upstream = copies.find(|copy| copy.role == "upstream");
-    match upstream.and_then(|copy| copy.here.as_ref()) {
-        Some(CoverageStatus {
-            until: Some(until),
-            lacking: 0,
-            is_full: false,
-            ..
-        }) => {
-            say(&format!("It contains all archived messages up to {until}."));
-        }
-        _ => say("warning: the replica can't confirm that it has all messages of the main server"),
+    let archive = status.archive.as_ref();
+    match archive.and_then(|archive| complete_until(&archive.copies)) {
+        Some(until) => say(&format!("It contains all archived messages up to {until}.")),
+        None => say(&format!("warning: {INCOMPLETE}")),
     }
     for problem in &status.problems {
         if problem.code.starts_with("settings_copy") || problem.code.starts_with("replica_") {

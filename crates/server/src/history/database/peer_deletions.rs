@@ -41,10 +41,7 @@ impl PeerDeletions {
     pub(super) fn finish(&mut self) {
         let count = std::mem::take(self).committed;
         if count > 0 {
-            tracing::info!(
-                "a peer's deletions have removed {count} of the archived messages; if that was not intended, restore \
-                 a backup with 'mles restore --revive-messages'"
-            );
+            tracing::info!("a peer's deletions have removed {count} of the archived messages");
         }
     }
 }

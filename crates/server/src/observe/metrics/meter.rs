@@ -11,9 +11,10 @@ use mles_sansio::{Closing, Name, Node};
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
 use crate::backup::schedule::Backups;
 use crate::config::Config;
+use crate::invited::Follower;
 use crate::keys::{KeyCounters, Usage, WatchedKeys};
 use crate::program::periodic::Trigger;
-use crate::protection::Monitor;
+use crate::protection::{Monitor, Report};
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -36,6 +37,8 @@ pub struct Meter {
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
+    /// `None` unless this server is an invited replica.
+    pub(crate) follower: Mutex<Option<Arc<Follower>>>,
     /// Empty without an archive.
     pub(crate) protection: OnceLock<Arc<Monitor>>,
     /// Wakes that monitor's thread when a link begins, ends, or finishes its first comparison.
@@ -60,6 +63,7 @@ impl Meter {
             invited: OnceLock::new(),
             push: OnceLock::new(),
             node: Mutex::default(),
+            follower: Mutex::default(),
             protection: OnceLock::new(),
             on_link_change: OnceLock::new(),
         }
@@ -156,6 +160,31 @@ impl Meter {
             backups: self.backups.get().map(|backups| backups.report()),
             ..self.snapshot()
         }
+    }
+
+    /// The state of all copies of the archive and the settings. It may wait for the disk.
+    pub(crate) fn replication(&self) -> Option<Report> {
+        let mut report = self.protection.get().map(|monitor| monitor.report());
+        if let Some(follower) = &*lock(&self.follower) {
+            report.get_or_insert_default().own_settings = Some(follower.state());
+        }
+        if let Some(replicas) = self.invited.get() {
+            let report = report.get_or_insert_default();
+            match replicas.states() {
+                Ok(states) => report.invited = states,
+                Err(why) => report.list_error = Some(why),
+            }
+        }
+        report
+    }
+
+    /// The text for Prometheus. It may wait for the disk.
+    pub(crate) fn exposition(&self) -> String {
+        let snapshot = Snapshot {
+            protection: self.replication(),
+            ..self.snapshot_with_storage()
+        };
+        snapshot.exposition()
     }
 
     /// Current number of links to other servers.

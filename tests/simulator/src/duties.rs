@@ -188,6 +188,9 @@ impl Monitor {
     }
 
     fn judge(&mut self, events: &[Event], actions: &[PortAction]) -> Verdict {
+        if self.has_stopped {
+            return Ok(());
+        }
         for action in actions {
             if let PortAction::Close(conn, code) = action {
                 self.answer.closes.entry(*conn).or_insert(*code);

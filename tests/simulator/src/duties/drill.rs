@@ -194,6 +194,9 @@ impl Run {
                 self.pass(300)?;
             }
         }
+        if self.seed % 4 == 1 {
+            self.form_late_ring()?;
+        }
         self.handle(Event::Shutdown)
     }
 

@@ -78,6 +78,11 @@ impl Parser<'_> {
         if is_tuple && let Some([only]) = content.as_array_mut().map(Vec::as_mut_slice) {
             content = only.take();
         }
+        if name == "NodeId"
+            && let Some(id) = content.as_str().and_then(|id| id.parse::<u128>().ok())
+        {
+            return format!("{id:032x}").into();
+        }
         // These names only wrap a value.
         if matches!(name, "" | "Some" | "Frames" | "One" | "Many" | "Instant")
             || name.ends_with("Id")
@@ -85,7 +90,14 @@ impl Parser<'_> {
         {
             return content;
         }
-        json!({ words(name): content })
+        let name = words(name);
+        if content
+            .as_object()
+            .is_some_and(|fields| fields.keys().eq([&name]) && fields[&name].is_object())
+        {
+            return content;
+        }
+        json!({ name: content })
     }
 
     /// Reads up to a closing bracket.

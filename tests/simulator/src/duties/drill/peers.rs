@@ -543,6 +543,24 @@ impl Run {
         }
     }
 
+    /// R1.3: only after many changes of the root is the wait after a ring longer than that after any lost upstream.
+    pub(super) fn form_late_ring(&mut self) -> Verdict {
+        let nonces = self.nonces();
+        let conn = self.open(Role::Peer(nonces))?;
+        let handshake = self.handshake(&node(50), &[], nonces);
+        self.send_json(conn, handshake)?;
+        self.pass(31_000)?;
+        self.turn_dial_away(true)?;
+        let mut roots = long_path(6);
+        roots.push(self.monitor.settings.uid.clone());
+        for (index, root) in roots.iter().enumerate() {
+            if self.monitor.links.contains_key(&conn) {
+                self.send_control(conn, json!({ "path": [root], "turn": index == 0 }))?;
+            }
+        }
+        self.pass(3000)
+    }
+
     /// O1.9: one link too many, a link that replaces another, and a probe.
     fn crowd_with_links(&mut self) -> Verdict {
         let before = self.connections;

@@ -18,21 +18,17 @@ pub(crate) mod accept;
 pub(crate) mod channels;
 mod dates;
 mod eviction;
-pub(crate) mod forgotten;
-mod gaps;
+pub(crate) mod ext;
 mod history;
-mod losses;
-pub(crate) mod observers;
-mod survey;
 mod version_vector;
 mod waiting;
 
 pub use dates::DateCorrection;
 use eviction::{NameGroup, Weight};
-pub(crate) use gaps::Comparison;
+pub(crate) use ext::gaps::Comparison;
+pub(crate) use ext::losses::{Losses, Mark, Noticed};
+pub(crate) use ext::survey::SurveyState;
 pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
-pub(crate) use losses::{Losses, Mark, Noticed};
-pub(crate) use survey::SurveyState;
 pub(crate) use version_vector::VersionVector;
 use waiting::Waiting;
 
@@ -74,7 +70,7 @@ pub(crate) struct Channel {
     /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
     pub(crate) holds: u32,
     /// The feed groups and silence alarms that get its messages.
-    pub(crate) observers: Vec<observers::Observer>,
+    pub(crate) observers: Vec<ext::observers::Observer>,
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
     pub(crate) waiting: Waiting,

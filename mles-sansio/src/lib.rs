@@ -283,7 +283,7 @@ pub mod internal {
     /// What a dead disk would cost.
     pub mod protection {
         pub use crate::history::protection::{Coverage, Lack, Profile, Protection};
-        pub use crate::node::repair::protections;
+        pub use crate::node::ext::repair::protections;
     }
     pub use crate::api::parse_stored_sent;
     pub use crate::history::view::{

@@ -18,20 +18,11 @@ use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
 use crate::silence::Watches;
 
-mod archive;
-mod clock;
-mod control;
-mod deletion;
 mod effects;
-mod feed;
+pub(crate) mod ext;
 pub(crate) mod history;
 mod invariants;
-mod publish;
-mod push;
 pub(crate) mod released;
-pub(crate) mod repair;
-mod restore;
-mod silence;
 
 /// A Mles server without its sockets.
 ///
@@ -48,7 +39,7 @@ pub struct Node {
     bridges: Bridges,
     subscribers: Subscribers,
     silence: Watches,
-    deletion_rates: deletion::DeletionRates,
+    deletion_rates: ext::deletion::DeletionRates,
     /// The node reports no eviction before this time.
     quiet_until: Instant,
     /// Used only by the older forms of [`step`](Self::step).
@@ -71,7 +62,7 @@ impl Node {
             subscribers: Subscribers::default(),
             silence: Watches::default(),
             cx: Context::new(config, seed),
-            deletion_rates: deletion::DeletionRates::default(),
+            deletion_rates: ext::deletion::DeletionRates::default(),
             quiet_until: Instant::default(),
             sorted: released::SortedOutputs::default(),
             node_id_changes: 0,

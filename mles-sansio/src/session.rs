@@ -15,42 +15,25 @@ use crate::channel::accept::NewMessage;
 use crate::context::{ConnEvent, Context};
 use crate::wire::header::Extensions;
 
-mod access;
-mod catch_up;
-mod device;
 mod duplicate;
-mod feed;
-mod feed_catch_up;
-mod feed_position;
-mod feed_replay;
-mod introspection;
+mod ext;
 mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
-mod live_stubs;
-mod moderation;
-mod notices;
-mod pacing;
-mod plan;
-mod private_channels;
-mod receipts;
 mod replay;
-mod reports;
-mod slowdown;
-mod watch;
 
-use access::{Access, AwaitCheck, Permit};
-use catch_up::{CatchUp, CatchUps};
-use device::Device;
-use feed::{Feed, Feeds};
-pub(crate) use feed::{report_deletion_to_feeds, report_gap_to_feeds, send_to_feeds};
-use moderation::Usage;
-use pacing::{Held, Pacing};
-use private_channels::PrivateChannels;
-use receipts::{EndedSenders, Numbering};
-use slowdown::Slowdown;
-pub(crate) use watch::Overtaken;
+use ext::access::{Access, AwaitCheck, Permit};
+use ext::catch_up::{CatchUp, CatchUps};
+use ext::device::Device;
+use ext::feed::{Feed, Feeds};
+pub(crate) use ext::feed::{report_deletion_to_feeds, report_gap_to_feeds, send_to_feeds};
+use ext::moderation::Usage;
+use ext::pacing::{Held, Pacing};
+use ext::private_channels::PrivateChannels;
+use ext::receipts::{EndedSenders, Numbering};
+use ext::slowdown::Slowdown;
+pub(crate) use ext::watch::Overtaken;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sessions {
@@ -69,7 +52,7 @@ pub(crate) struct Sessions {
     access: Access,
     catch_ups: CatchUps,
     /// The channels in which a stub waits for the archive.
-    lines: BTreeMap<GroupId, live_stubs::Line>,
+    lines: BTreeMap<GroupId, ext::live_stubs::Line>,
     slowdown: Slowdown,
     held: Held,
     feeds: Feeds,
@@ -317,7 +300,7 @@ struct AwaitIncumbent {
 }
 
 #[derive(Clone, Debug)]
-struct Session {
+pub(crate) struct Session {
     group: GroupId,
     /// That of a watcher has a suffix. See [`Session::name`].
     uid: Name,

@@ -8,7 +8,7 @@ use core::hash::{Hash, Hasher};
 use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
-use crate::channel::forgotten::Forgotten;
+use crate::channel::ext::forgotten::Forgotten;
 use crate::channel::{Channel, DateCorrection, Noticed, Refill};
 use crate::feed::Scope;
 

@@ -7,7 +7,7 @@
 //! | `supply` | finds what a peer's inventory lacks |
 //! | `merge` | decides what a peer's answer changes in the own archive |
 //!
-//! These are functions of [`Rows`]. `peering::links::repair` sends the frames.
+//! These are functions of [`Rows`]. `peering::links::ext::repair` sends the frames.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

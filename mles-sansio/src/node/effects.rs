@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Node;
-use super::deletion::Cause;
+use super::ext::deletion::Cause;
 use crate::api::limits::BATCH;
 use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output, Record};
 use crate::channel::Refill;

@@ -3,9 +3,9 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::links::history::DeletionSync;
+use super::links::ext::history::DeletionSync;
+use super::links::ext::parts::OutgoingParts;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
-use super::links::parts::OutgoingParts;
 use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
     Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,

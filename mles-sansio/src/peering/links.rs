@@ -13,20 +13,14 @@ use crate::context::Context;
 use crate::history::{Backlog, Copies, Deletion, Loss};
 use crate::wire::prefix_frame::Prefixes;
 
-mod catch_up;
 mod channel_sync;
-pub(super) mod history;
+pub(crate) mod ext;
 mod incoming;
 mod interest;
 mod join;
 pub(super) mod link;
-mod names;
 mod outgoing;
-pub(super) mod parts;
-mod pause;
 mod recheck;
-mod repair;
-mod survey;
 
 use channel_sync::ChannelSync;
 use link::Link;
@@ -52,7 +46,7 @@ pub(crate) struct Links {
     /// Whether a survey has failed since the surveys were last repeated.
     has_failed_survey: bool,
     backlog: Backlog,
-    former_peers: repair::FormerPeers,
+    former_peers: ext::repair::FormerPeers,
     pub(super) effects: VecDeque<Effect>,
 }
 

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::device::Device;
+use super::ext::device::Device;
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
 use crate::access::Denial;
 use crate::api::{Closing, ConnId, GroupId, Output, Timer, Violation};

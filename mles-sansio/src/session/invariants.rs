@@ -3,7 +3,7 @@
 use core::hash::{Hash, Hasher};
 
 #[cfg(debug_assertions)]
-use super::catch_up::Stage;
+use super::ext::catch_up::Stage;
 use super::{Conn, DeliveryState, Sessions};
 use crate::api::Instant;
 

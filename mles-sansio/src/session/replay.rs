@@ -3,9 +3,10 @@
 use alloc::vec::Vec;
 use core::mem::take;
 
-use super::live_stubs::Item;
-use super::plan::{Outlook, Plan};
-use super::{Conn, DeliveryState, Session, Sessions, watch};
+use super::ext::live_stubs::Item;
+use super::ext::plan::{Outlook, Plan};
+use super::ext::watch;
+use super::{Conn, DeliveryState, Session, Sessions};
 use crate::api::limits::REPLAY_BATCH;
 use crate::api::{ConnId, Frame, GroupId, Output, Record, Timer};
 use crate::channel::Form;

@@ -2,7 +2,7 @@
 
 use super::Links;
 use super::channel_sync::Source;
-use super::history::locate_hole;
+use super::ext::history::locate_hole;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
 use crate::channel::accept::Accepted;

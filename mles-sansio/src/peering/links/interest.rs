@@ -105,7 +105,7 @@ impl Links {
             let Some(group) = self.rechecks.take_due(cx.now.mono) else {
                 break;
             };
-            if group == super::repair::ROUNDS {
+            if group == super::ext::repair::ROUNDS {
                 self.continue_repairs(cx);
                 continue;
             }

@@ -5,13 +5,13 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use super::catch_up::CatchUps;
 use super::channel_sync::{self, ChannelSync};
-use super::history::DeletionSync;
-use super::names::NameSync;
-use super::parts::{IncomingParts, OutgoingParts};
-use super::pause::Pause;
-use super::repair::Repair;
+use super::ext::catch_up::CatchUps;
+use super::ext::history::DeletionSync;
+use super::ext::names::NameSync;
+use super::ext::parts::{IncomingParts, OutgoingParts};
+use super::ext::pause::Pause;
+use super::ext::repair::Repair;
 use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
 use crate::wire::link_frame::Label;
 

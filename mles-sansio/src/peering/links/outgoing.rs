@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::Links;
 use super::channel_sync::SyncState;
-use super::history::lost_frame;
+use super::ext::history::lost_frame;
 use super::link::{Control, JoinScan};
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record, Timer};
@@ -290,7 +290,7 @@ impl Links {
 }
 
 #[derive(Default)]
-pub(super) struct Batch {
+pub(crate) struct Batch {
     pub(super) frames: Vec<Frame>,
     bytes: usize,
     /// The index of the current channel's largest payload.

@@ -1,0 +1,7 @@
+//! What the extensions add to channels.
+
+pub(crate) mod forgotten;
+pub(super) mod gaps;
+pub(super) mod losses;
+pub(crate) mod observers;
+pub(super) mod survey;

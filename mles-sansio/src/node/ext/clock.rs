@@ -1,0 +1,103 @@
+//! Corrects the dates of all channels after the clock was ahead (spec: V8).
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::api::limits::AHEAD_MAX;
+use crate::api::{GroupId, Name, NodeId, Now, Output};
+use crate::channel::{DateCorrection, Mark};
+use crate::history::calendar::is_ahead;
+use crate::node::Node;
+
+impl Node {
+    /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
+    /// date is wrong. The operator has to set the clock, or to confirm it with [`TrustClock`](crate::history::Input::TrustClock).
+    #[must_use]
+    pub fn clock_lag(&self, now: Now) -> Option<Duration> {
+        let calendar = self.cx.calendar.as_ref()?;
+        let latest = calendar
+            .overrides(now)
+            .unwrap_or(calendar.latest.max(self.cx.channels.latest_date));
+        (is_ahead(latest, now) && !calendar.is_wrong(latest, now))
+            .then(|| Duration::from_micros(latest - now.unix))
+    }
+
+    /// The latest date that this run or an earlier one can have given, in microseconds since 1970. If it comes from a
+    /// wrong clock, the next correction turns it into the current time.
+    #[must_use]
+    pub fn latest_date(&self) -> u64 {
+        let latest = self.cx.calendar.as_ref().map(|calendar| calendar.latest);
+        latest.unwrap_or(0).max(self.cx.channels.latest_date)
+    }
+
+    /// Call it before an input that can depend on dates.
+    #[inline]
+    pub(crate) fn check_dates(&mut self) {
+        let cx = &mut self.cx;
+        let Some(calendar) = &mut cx.calendar else {
+            return;
+        };
+        let floor = calendar.raise_floor(cx.channels.latest_date);
+        calendar.observe(cx.now);
+        let latest = calendar.latest.max(cx.channels.latest_date);
+        let is_wrong = calendar.is_wrong(latest, cx.now);
+        let mut before_run = None;
+        if is_wrong {
+            before_run = calendar.note_correction(cx.now);
+        } else if is_ahead(latest, cx.now) {
+            calendar.is_disturbed = true;
+        }
+        cx.store_time(false);
+        if is_wrong {
+            self.correct_all_dates(latest, floor, before_run); // V8.3
+        }
+    }
+
+    #[cold]
+    fn correct_all_dates(&mut self, latest: u64, floor: u64, before_run: Option<u64>) {
+        let cx = &mut self.cx;
+        let latest_right = cx.now.unix + AHEAD_MAX;
+        // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
+        let now = cx.now.unix;
+        // A date that moves before this run has to follow only the right dates of its own origin.
+        let misdated = before_run.map(|_| cx.channels.origins_after(latest_right));
+        let precedes = |origin: NodeId, date: u64| {
+            date <= latest_right && misdated.as_ref().is_none_or(|it| it.contains(&origin))
+        };
+        let date_of_loss = |mark: &Mark| precedes(mark.origin, mark.ts).then_some(mark.ts.min(now));
+        // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
+        let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
+        let newest_right = newest_right.filter(|date| *date <= latest_right);
+        let mut floor = match before_run {
+            Some(date) => date.saturating_sub(1),
+            None => floor.min(now).max(newest_right.unwrap_or(0)),
+        };
+        let mut groups = Vec::new();
+        for (group, channel) in cx.channels.iter_from(GroupId(0)) {
+            let history = &channel.history;
+            floor = history
+                .iter()
+                .filter(|record| precedes(record.origin, record.ts))
+                .map(|record| record.ts)
+                .chain(history.losses.iter().filter_map(date_of_loss))
+                .fold(floor, u64::max);
+            groups.push(group);
+        }
+        let forgotten = cx.channels.forgotten_losses();
+        floor = forgotten
+            .filter_map(|(_, mark)| date_of_loss(mark))
+            .fold(floor, u64::max);
+        let correction = DateCorrection {
+            channel: Name::default(),
+            latest_right,
+            ahead: latest - before_run.unwrap_or(now),
+            floor: latest_right.min(floor + 1),
+        };
+        for group in groups {
+            self.peering.links.correct_dates(cx, group, &correction);
+        }
+        cx.channels.correct_own_dates(&correction);
+        self.sessions.correct_dates(&correction, cx.now.unix);
+        cx.out.emit(Output::CorrectDates(correction));
+    }
+}

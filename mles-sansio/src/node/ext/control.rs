@@ -1,0 +1,137 @@
+//! The operator's requests, and the limits for clients without a session (spec: A8, A9).
+
+use core::time::Duration;
+
+use crate::access::{Denial, Refusal, Rights};
+use crate::api::{ConnId, GroupId, Name, Now, Output, Record};
+use crate::control::buckets::Account;
+use crate::control::{self, ChannelInfo, Filter, Input, SessionInfo, SlowedSender};
+use crate::node::Node;
+use crate::publish::{Caller, Identity};
+
+impl Node {
+    pub(crate) fn handle_control(&mut self, input: Input) {
+        let (now, cx) = (self.cx.now.mono, &mut self.cx);
+        let answer = match input {
+            Input::SetDefaultRate(rate) => {
+                cx.buckets.default_rate = rate;
+                return self.sessions.update_rates(cx);
+            }
+            Input::Kick(filter, duration) => {
+                if duration.is_zero() || cx.blocks.add(now, &filter, duration) {
+                    let (count, effects) = self.sessions.kick(cx, &filter);
+                    effects.into_iter().for_each(|effect| self.apply(effect));
+                    control::Output::Kicked(count)
+                } else {
+                    control::Output::TooManyBlocks
+                }
+            }
+            Input::Lift(filter) => control::Output::Lifted(cx.blocks.lift(now, &filter)),
+        };
+        self.cx.out.emit(Output::Control(answer));
+    }
+
+    /// Refuses a caller that is blocked, or that wants to send above one of its limits.
+    pub(super) fn check_limits(
+        &self,
+        now: Now,
+        caller: &Caller,
+        identity: &Identity,
+        needs: Rights,
+    ) -> Result<(), Refusal> {
+        let (now, who) = (now.mono, identity.who.as_deref());
+        let (client, private) = (identity.terms(), &self.sessions.private_channels);
+        if needs == Rights::Write && private.refuses(&self.cx, client, &caller.channel) {
+            return Err(Refusal::new(Denial::TooManyChannels, identity.who.clone())); // Y3.3
+        }
+        let names = (&*identity.uid, &*caller.channel);
+        let blocked = self.cx.blocks.remaining(now, who, names, caller.source);
+        let limited = || {
+            let account = self.account_of(caller, identity);
+            let account = account.filter(|_| needs == Rights::Write)?;
+            let ready_at = self.cx.buckets.ready_at(now, &account)?;
+            Some((Denial::RateExceeded, ready_at.since(now))) // A8.4
+        };
+        match blocked.map(|it| (Denial::Blocked, it)).or_else(limited) {
+            None => Ok(()),
+            Some((denial, wait)) => Err(Refusal {
+                retry_after: Some(wait),
+                ..Refusal::new(denial, identity.who.clone())
+            }),
+        }
+    }
+
+    /// Notes that a caller was refused because of its rate.
+    pub(super) fn note_slowed(&mut self, caller: &Caller, identity: &Identity, wait: Duration) {
+        let Some(account) = self.account_of(caller, identity) else {
+            return;
+        };
+        let (cx, who) = (&mut self.cx, identity.who.as_ref());
+        let times = (cx.now.mono, cx.now.mono + wait);
+        let report = cx.buckets.note_wait(times, &account, who, caller.source);
+        cx.out.queue.extend(report.map(Output::Control));
+    }
+
+    pub(super) fn account_of(&self, caller: &Caller, identity: &Identity) -> Option<Account> {
+        let key = identity.key.as_ref();
+        self.cx.buckets.account(&identity.terms, key, caller.source)
+    }
+}
+
+/// # Lists for the operator
+///
+/// A long list takes time. Take a part of it, let the node make other steps, and continue after the
+/// last item.
+impl Node {
+    /// The sessions in the order of their connections.
+    pub fn sessions_after(
+        &self,
+        now: Now,
+        last: Option<ConnId>,
+    ) -> impl Iterator<Item = SessionInfo> {
+        self.sessions.list(&self.cx, now.mono, last)
+    }
+
+    /// Whether [`Input::Kick`] with this filter would close a session. A feed is on each channel that it reads.
+    #[must_use]
+    pub fn is_selected(&self, filter: &Filter, session: &SessionInfo) -> bool {
+        self.sessions.is_selected(filter, session)
+    }
+
+    /// The channels in memory, in the order of their ids. Each item costs a pass over its window.
+    pub fn channels_after(&self, last: Option<GroupId>) -> impl Iterator<Item = ChannelInfo> {
+        let channels = self.cx.channels.iter_from(last.unwrap_or(GroupId(0)));
+        let later = channels.filter(move |(group, _)| Some(*group) != last);
+        later.map(|(group, channel)| {
+            let lengths = channel.history.messages().map(|it| it.frame.payload.len());
+            let add = |(count, sum), length| (count + 1, sum + length as u64);
+            let (messages, bytes) = lengths.fold((0, 0), add);
+            ChannelInfo {
+                group,
+                name: channel.name.clone(),
+                sessions: channel.members.len() as u64,
+                messages,
+                bytes,
+            }
+        })
+    }
+
+    /// The messages in a channel's window, in no particular order, each with its [`who`](Self::who).
+    pub fn messages_of(&self, channel: &str) -> impl Iterator<Item = (&Record, Option<&Name>)> {
+        let channel = self.cx.channels.by_name(channel).into_iter();
+        channel.flat_map(|channel| {
+            let history = &channel.history;
+            history.messages().map(|it| (it, history.who(it.order())))
+        })
+    }
+
+    /// The keys and addresses that are at their send rate.
+    pub fn slowed_senders(&self, now: Now) -> impl Iterator<Item = SlowedSender> {
+        self.cx.buckets.slowed(now.mono)
+    }
+
+    /// The current blocks, each with its remaining time.
+    pub fn blocks(&self, now: Now) -> impl Iterator<Item = (&Filter, Duration)> {
+        self.cx.blocks.iter(now.mono)
+    }
+}

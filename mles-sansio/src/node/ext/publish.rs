@@ -1,0 +1,220 @@
+//! Messages without a session (spec: Q2, Q3, Q6).
+
+use crate::access::{Denial, Refusal, Rights};
+use crate::api::{EntryId, Frame, Key, Name, Now};
+use crate::channel::Position;
+use crate::channel::accept::NewMessage;
+use crate::node::Node;
+use crate::node::effects::Sender;
+use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
+use crate::wire::header;
+
+impl Node {
+    /// Answers [`Input::Identify`](crate::Input::Identify) without a step, as it changes nothing.
+    ///
+    /// # Errors
+    ///
+    /// Why a message or a join would fail now.
+    pub fn identify(
+        &self,
+        now: Now,
+        caller: &Caller,
+        needs: Rights,
+    ) -> Result<Identity, Rejection> {
+        let identity = self.check_permissions(now, caller, needs)?;
+        let within_limits = self.check_limits(now, caller, &identity, needs);
+        within_limits.map(|()| identity).map_err(Rejection::Denied)
+    }
+
+    /// The name of a key's first current rule. A node without rules, and a client without a key,
+    /// have none.
+    ///
+    /// # Errors
+    ///
+    /// The node does not have the key, or the key has expired.
+    pub fn label_of(&self, now: Now, key: Option<&Key>) -> Result<Option<Name>, Rejection> {
+        let denied = |denial| Rejection::Denied(Refusal::new(denial, None));
+        let (key, rules) = match (key, self.sessions.rules(), &self.cx.config.key) {
+            (Some(key), Some(rules), _) => (key, rules),
+            (Some(key), None, Some(shared)) if key.digest() != shared.digest() => {
+                return Err(denied(Denial::UnknownKey));
+            }
+            (Some(_) | None, ..) => return Ok(None),
+        };
+        let key = rules.known_key(key).ok_or(denied(Denial::UnknownKey))?;
+        let current = rules.of_key(key).iter().find(|it| !it.is_expired(now.unix));
+        Ok(Some(current.ok_or(denied(Denial::Expired))?.who.clone()))
+    }
+
+    /// Like [`identify`](Self::identify), within a step, which also notes that the caller is at its send rate.
+    pub(crate) fn admit(&mut self, caller: &Caller, needs: Rights) -> Result<Identity, Rejection> {
+        let identity = self.check_permissions(self.cx.now, caller, needs)?;
+        let Err(refusal) = self.check_limits(self.cx.now, caller, &identity, needs) else {
+            return Ok(identity);
+        };
+        if let (Denial::RateExceeded, Some(wait)) = (refusal.denial, refusal.retry_after) {
+            self.note_slowed(caller, &identity, wait);
+        }
+        Err(Rejection::Denied(refusal))
+    }
+
+    fn check_permissions(
+        &self,
+        now: Now,
+        caller: &Caller,
+        needs: Rights,
+    ) -> Result<Identity, Rejection> {
+        if self.cx.shutting_down {
+            return Err(Rejection::ShuttingDown);
+        }
+        let identity = match (&caller.feed, self.sessions.rules()) {
+            (Some(list), _) if needs == Rights::Read => self.identify_feed(now, caller, list),
+            (Some(_), _) => Err(Refusal::new(Denial::ReadOnly, None)),
+            (None, Some(rules)) => caller.identify_by_rules(rules, needs, now.unix),
+            (None, None) => caller.identify_by_key(self.cx.config.key.as_ref()),
+        };
+        identity.map_err(Rejection::Denied)
+    }
+
+    /// The state of a caller's [`upload`](Caller::upload).
+    ///
+    /// # Errors
+    ///
+    /// Why the caller may not write to the channel. Its send rate does not matter.
+    pub fn upload_state(&self, now: Now, caller: &Caller) -> Result<UploadState, Rejection> {
+        self.check_permissions(now, caller, Rights::Write)?;
+        Ok(self.state_of_upload(caller))
+    }
+
+    fn state_of_upload(&self, caller: &Caller) -> UploadState {
+        let Some(Upload { sent, .. }) = caller.upload.as_deref() else {
+            return UploadState::Open;
+        };
+        let channel = self.cx.channels.by_name(&caller.channel).into_iter();
+        let mut window = channel.flat_map(|channel| channel.known_entries());
+        let last = self
+            .sessions
+            .remembered_number(&self.cx, &caller.channel, sent.sender);
+        if last == Some(sent.number.get()) || window.any(|record| record.sent == Some(*sent)) {
+            return UploadState::Accepted;
+        }
+        if last.is_some() || self.sessions.is_cancelled(&self.cx, &caller.channel, *sent) {
+            return UploadState::Cancelled;
+        }
+        UploadState::Open
+    }
+
+    pub(super) fn cancel_upload(&mut self, caller: &Caller) {
+        if let Some(Upload { sent, .. }) = caller.upload.as_deref()
+            && self.upload_state(self.cx.now, caller) == Ok(UploadState::Open)
+        {
+            self.sessions
+                .remember_cancelled(&self.cx, &caller.channel, *sent); // Q6.2
+        }
+    }
+
+    pub(crate) fn handle_publish(
+        &mut self,
+        caller: &Caller,
+        frame: Frame,
+    ) -> Result<Published, Rejection> {
+        self.admit(caller, Rights::Write).and_then(|sender| {
+            let upload = caller.upload.as_deref();
+            if let Some(upload) = upload {
+                if self.state_of_upload(caller) != UploadState::Open {
+                    return Err(Rejection::Denied(Refusal::new(
+                        Denial::UploadEnded,
+                        sender.who,
+                    ))); // Q6.1
+                }
+                self.sessions
+                    .remember_sent(&self.cx, &caller.channel, upload.sent);
+            }
+            if let Some(account) = self.account_of(caller, &sender) {
+                let (cx, length) = (&mut self.cx, frame.payload.len());
+                cx.buckets.charge(cx.now.mono, &account, length); // A8.4
+            }
+            let (uid, name) = (&sender.uid, &caller.channel);
+            let channel = self.cx.channels.by_name(name);
+            let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
+            if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
+                // Its replay would leave the message out as its own (W1.4).
+                self.sessions.end_wait(&mut self.cx, member); // Q3.2
+            } else if caller.name.is_some() && !is_announced {
+                self.accept_published(name, &sender, header::announcement(uid, name), None); // Q3.3
+            }
+            self.cx.out.stats.messages += 1;
+            self.cx.out.stats.message_bytes += frame.payload.len() as u64;
+            let (ts, origin, seq) = self.accept_published(name, &sender, frame, upload);
+            let id = EntryId::new(origin, seq);
+            let cursor = self.cx.stamps.cursor(name, id, ts, self.cx.stamps.head());
+            self.enforce_budget(self.cx.now);
+            let channel = self.cx.channels.by_name(name);
+            let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
+            Ok(Published {
+                id,
+                ts,
+                cursor,
+                is_kept,
+                sender,
+            })
+        })
+    }
+
+    /// Returns the position of the entry. The channel may exist only for this moment.
+    pub(super) fn accept_published(
+        &mut self,
+        name: &Name,
+        sender: &Identity,
+        frame: Frame,
+        upload: Option<&Upload>,
+    ) -> Position {
+        let cx = &mut self.cx;
+        let private = &mut self.sessions.private_channels;
+        let group = private.get_or_create(cx, Some(sender.terms()), name);
+        self.peering.links.join_upstream(cx, group); // Q3.4
+        self.bridges.want_once(group); // Q3.4
+        let (uid, who) = (sender.uid.clone(), sender.who.clone());
+        let sent = upload.map(|upload| upload.sent);
+        let uploader = upload.and_then(|upload| {
+            self.sessions
+                .find_device(cx.channels.get(group)?, &uid, upload.device.as_ref()?)
+        });
+        let message = NewMessage {
+            uid,
+            frame,
+            sent,
+            who,
+        };
+        let now = cx.time_of_entry();
+        let accepted = cx.channels.update(group, |channel| {
+            let accepted =
+                channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)?;
+            // Feeds get the message even if the history does not admit it.
+            let is_held = accepted.is_observed && channel.history.is_empty();
+            channel.holds += u32::from(is_held);
+            Ok((accepted, channel.seq, channel.last_ts, is_held))
+        });
+        match accepted {
+            Some(Ok((accepted, seq, ts, is_held))) => {
+                let position = (ts, cx.node_id, seq);
+                self.distribute(
+                    group,
+                    accepted,
+                    uploader.map_or(Sender::Caller, Sender::Uploader),
+                );
+                if is_held {
+                    self.cx.channels.update(group, |channel| channel.holds -= 1);
+                }
+                self.peering.links.check_interest(&mut self.cx, group);
+                self.cx.arm_expiry();
+                position
+            }
+            Some(Err(NewMessage { frame, .. })) => {
+                self.take_new_node_id();
+                self.accept_published(name, sender, frame, upload)
+            }
+            None => panic!("a channel exists when it was just created"),
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Takes entries and losses from the store, even after clients and peers have joined (spec: V2.5, V2.6).
+
+use alloc::vec::Vec;
+
+use crate::api::{ConnId, GroupId, Name, Record};
+use crate::channel::{Channel, Mark, Noticed};
+use crate::history::Loss;
+use crate::node::Node;
+use crate::session::report_gap_to_feeds;
+use crate::wire::header::announces;
+
+impl Node {
+    /// `from` is a link whose other end has the message.
+    pub(super) fn restore_loss(&mut self, loss: &Loss, from: Option<ConnId>) {
+        let mark = Mark::of(loss, Noticed::Earlier);
+        let noticed = self.noticed_in_store(&loss.channel);
+        let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
+        self.cx.stamps.raise(mark.stamp);
+        let Some(group) = self.cx.channels.id(&loss.channel) else {
+            if !self
+                .cx
+                .channels
+                .forgotten
+                .inheritance(&loss.channel)
+                .iter()
+                .any(reaches)
+            {
+                self.note_change(&loss.channel, loss.ts);
+                report_gap_to_feeds(&mut self.cx, &loss.channel, loss.ts);
+            }
+            return self.cx.channels.forgotten.add(&loss.channel, mark, true);
+        };
+        let is_new = self.cx.channels.update(group, |channel| {
+            let losses = &mut channel.history.losses;
+            let is_known = losses.iter().any(reaches);
+            if !is_known {
+                losses.record_new(Mark { noticed, ..mark });
+            }
+            losses.record(mark);
+            !is_known
+        });
+        if is_new == Some(true) {
+            self.note_change(&loss.channel, loss.ts);
+            self.report_restored_loss(group, mark, from);
+        }
+    }
+
+    /// The store supplies news of a channel. Before the start, no reader can have passed their place (Z3.6).
+    fn note_change(&mut self, channel: &Name, ts: u64) {
+        if self.has_started() {
+            self.cx.stamps.doubt(channel, ts);
+        }
+    }
+
+    fn has_started(&self) -> bool {
+        self.cx.has_accepted_any || self.cx.stamps.are_stored()
+    }
+
+    /// V2.5
+    pub(super) fn restore_loss_of_all(&mut self, loss: &Loss) {
+        let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
+        let former = channels.forgotten.of_all_channels;
+        // The same loss gets a later date if its run may have ended only after the start of this one.
+        let same = former.filter(|former| former.origin == mark.origin && former.seq >= mark.seq);
+        if same.is_some_and(|same| same.ts >= mark.ts) {
+            return;
+        }
+        channels.forgotten.of_all_channels = Some(mark);
+        let groups = Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group));
+        self.cx.stamps.raise(mark.stamp);
+        self.cx.stamps.doubted = self
+            .cx
+            .stamps
+            .doubted
+            .max(mark.stamp.min(self.cx.stamps.head()));
+        if self.has_started() {
+            self.cx.stamps.doubt_all();
+        }
+        for group in groups {
+            self.cx.channels.update(group, |channel| {
+                let inherited = &mut channel.history.losses.inherited;
+                inherited.retain(|known| Some(*known) != former);
+                inherited.push(mark);
+            });
+            if same.is_none() {
+                self.report_restored_loss(group, mark, None);
+            }
+        }
+    }
+
+    /// A store may become readable only after clients and peers have joined.
+    fn report_restored_loss(&mut self, group: GroupId, mark: Mark, from: Option<ConnId>) {
+        self.sessions.report_gap(&mut self.cx, group, mark.ts); // V2.6
+        self.peering.links.report_loss(&self.cx, group, from, mark);
+    }
+
+    /// Restores an entry. Readers that have had their replay without it get it now (V2.6).
+    pub(crate) fn restore_record(&mut self, name: &Name, record: Record) {
+        let cx = &self.cx;
+        let is_read =
+            |channel: &Channel| channel.members_with_token > 0 || !channel.observers.is_empty();
+        let is_news = cx
+            .channels
+            .by_name(name)
+            .map_or(cx.out.stats.sessions > 0, |channel| {
+                is_read(channel) && !channel.has_accepted(cx.node_id, &record)
+            });
+        let is_news = is_news
+            && cx.retentions.is_some()
+            && cx.deletions.find(name, record.id()).is_none()
+            && !announces(&record.frame, &record.uid, name);
+        let late = is_news.then(|| record.clone());
+        let is_known = cx
+            .channels
+            .by_name(name)
+            .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
+        let is_foreign = cx.retentions.is_some() && record.origin != cx.node_id;
+        let noticed = match is_foreign && !is_known {
+            true => self.noticed_in_store(name),
+            false => Noticed::Earlier,
+        };
+        let mut stamp = self.cx.stamps.announced.take().unwrap_or(record.ts);
+        if is_foreign && !is_known && self.has_started() {
+            if self.cx.stamps.are_stored() {
+                self.note_change(name, record.ts);
+            } else {
+                stamp = self.cx.stamps.next(record.ts, self.cx.now.unix);
+            }
+        }
+        self.restore_entry(name, record, stamp, noticed);
+        if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
+            self.sessions.send_restored(&mut self.cx, group, &record);
+        }
+    }
+
+    /// What a store supplies after the first entry of this run is news to the clients of this run.
+    fn noticed_in_store(&self, name: &str) -> Noticed {
+        match self.cx.has_accepted_any {
+            true => Noticed::After(
+                self.cx
+                    .channels
+                    .by_name(name)
+                    .map_or(0, |channel| channel.seq),
+            ),
+            false => Noticed::Earlier,
+        }
+    }
+}

@@ -1,0 +1,36 @@
+//! What [silence alarms](crate::silence) mean for channels and links.
+
+use crate::api::GroupId;
+use crate::node::Node;
+use crate::publish::Identity;
+
+/// The sender of alarms.
+const UID: &str = "mles";
+
+impl Node {
+    /// A channel has a new or restored message of this time.
+    pub(crate) fn note_message(&mut self, group: GroupId, ts: u64) {
+        let channel = self.cx.channels.get(group);
+        let watched = channel.filter(|it| it.observers.iter().any(|it| it.id == GroupId::SILENCE));
+        if let Some(name) = watched.map(|it| it.name.clone()) {
+            self.silence.note_message(&mut self.cx, &name, ts);
+            self.follow_watches();
+        }
+    }
+
+    pub(crate) fn publish_due_alarm(&mut self) {
+        if self.cx.shutting_down {
+            return;
+        }
+        if let Some((channel, frame)) = self.silence.take_due(&mut self.cx) {
+            self.accept_published(&channel, &Identity::of_node(UID.into()), frame, None);
+        }
+        self.follow_watches();
+    }
+
+    pub(crate) fn follow_watches(&mut self) {
+        while let Some(group) = self.silence.changed_channels.pop() {
+            self.follow_use(group);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Asks the archive what it has of a channel, before the channel is joined on a link (spec: V5.6).
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::api::limits::NUMBER_MAX;
+use crate::api::{ConnId, GroupId};
+use crate::channel::SurveyState;
+use crate::context::Context;
+use crate::history::{Fetch, Output, Purpose, Survey};
+use crate::peering::links::Links;
+use crate::peering::links::channel_sync::ChannelSync;
+
+/// After this time, a channel is joined without `start`: live messages matter more than the archive.
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The join has to wait for the archive.
+pub(crate) struct Surveying;
+
+impl Links {
+    /// The `start` for a join or its reply, if the link and the channel have one.
+    pub(crate) fn prepare_start(
+        &mut self,
+        cx: &mut Context,
+        (conn, group): (ConnId, GroupId),
+        is_upper_end: bool,
+    ) -> Result<Option<u64>, Surveying> {
+        let link = self.by_conn.get_mut(&conn);
+        // A shared database has no archive.
+        let link = link.filter(|it| it.deletions.is_some() && !it.node_id.is_backbone());
+        let keep = cx.local_retention(group).filter(|it| it.keeps_older());
+        let (Some(link), Some(keep), Some(channel)) = (link, keep, cx.channels.get(group)) else {
+            return Ok(None);
+        };
+        match channel.survey {
+            SurveyState::Due => {
+                let deadline = cx.now.mono + SURVEY_TIMEOUT;
+                let mut fetch = Fetch::with_purpose(Purpose::Survey(group), channel.name.clone());
+                fetch.start = NUMBER_MAX - 1; // A runtime without surveys returns no messages.
+                fetch.since = channel.numbers_before_window();
+                // V5.6: the peer will not send what the archive has, so the archive must supply the window.
+                if channel.needs_refill(&cx.config) {
+                    fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
+                }
+                cx.emit_history(Output::Fetch(Box::new(fetch)));
+                let requested = SurveyState::Requested(deadline);
+                cx.channels.update(group, |it| it.survey = requested);
+                self.rechecks.add(deadline, group);
+                Err(Surveying)
+            }
+            SurveyState::Requested(deadline) if cx.now.mono < deadline => Err(Surveying),
+            SurveyState::Requested(_) => Ok(None),
+            SurveyState::Failed => {
+                // The next join tries again.
+                cx.channels.update(group, |it| it.survey = SurveyState::Due);
+                Ok(None)
+            }
+            SurveyState::Done { .. } => {
+                link.note_losses(cx, group);
+                let start = channel.archive_start(is_upper_end);
+                Ok(start.map(|it| it.max(keep.expired_before(cx.now.unix))))
+            }
+        }
+    }
+
+    /// Surveys the channels that were joined while the archive could not be read. Otherwise a message
+    /// that a peer sends again would count as new, although the archive has it.
+    pub(crate) fn repeat_surveys(&mut self, cx: &mut Context) {
+        if !core::mem::take(&mut self.has_failed_survey) {
+            return;
+        }
+        let links = self.by_conn.iter();
+        let joined = links.flat_map(|(conn, link)| link.channels.keys().map(|it| (*conn, *it)));
+        for (conn, group) in Vec::from_iter(joined) {
+            let state = cx.channels.get(group).map(|channel| channel.survey);
+            if let Some(SurveyState::Due | SurveyState::Failed) = state {
+                cx.channels.update(group, |it| it.survey = SurveyState::Due);
+                _ = self.prepare_start(cx, (conn, group), false);
+            }
+        }
+    }
+
+    pub(crate) fn handle_survey(&mut self, cx: &mut Context, group: GroupId, it: Option<Survey>) {
+        self.has_failed_survey |= it.is_none();
+        let origins = cx.channels.origin_limit(group, &cx.config);
+        let node = (cx.node_id, origins, cx.now.unix);
+        cx.channels.update(group, |channel| match it {
+            Some(survey) => channel.apply_survey(survey, &cx.deletions, node),
+            None => channel.survey = SurveyState::Failed,
+        });
+        // A link may have joined without the survey, after its deadline.
+        for conn in cx.channels.get(group).map_or(&[][..], |it| &it.links) {
+            let has_start = |it: &ChannelSync| it.peer_start.is_some();
+            let link = self.by_conn.get_mut(conn);
+            if let Some(link) = link.filter(|it| it.channels.get(&group).is_some_and(has_start)) {
+                link.note_losses(cx, group);
+            }
+        }
+        self.queue_on_links(cx, group, None, |_| ());
+    }
+}

@@ -1,0 +1,328 @@
+//! Admits sessions by the rules of the node, and ends them when those change (spec: A4, A5, A6).
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::introspection::KeyWatch;
+use crate::Arc;
+use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
+use crate::api::limits::BATCH;
+use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output, Timer};
+use crate::context::Context;
+use crate::control::buckets::Terms;
+use crate::session::{Conn, Effect, Joiner, Session, Sessions};
+use crate::wire::auth::Auth;
+
+/// The rules, and the headers that wait to be checked against them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Access {
+    pub(crate) rules: Option<Arc<Rules>>,
+    /// No grant ends before this wall-clock time.
+    pub(super) earliest_end: Option<u64>,
+    /// In the order of arrival. Some may have been closed.
+    pub(crate) queue: VecDeque<ConnId>,
+    /// When the time is over that the checks so far were given (A4.5).
+    pub(crate) busy_until: Instant,
+    /// How many headers the current event has taken from the queue.
+    pub(crate) checks: usize,
+}
+
+/// What a session has been admitted with.
+#[derive(Clone, Debug, PartialEq, Hash)]
+pub(crate) struct Permit {
+    pub(crate) key: Option<Key>,
+    grant: Grant,
+    has_sent: bool,
+    pub(crate) watch: Option<Box<KeyWatch>>,
+}
+
+/// A header that waits for its check.
+#[derive(Clone, Debug)]
+pub(crate) struct AwaitCheck {
+    pub(crate) joiner: Joiner,
+    pub(crate) auth: Option<Auth>,
+}
+
+impl Sessions {
+    pub(crate) fn set_rules(&mut self, cx: &mut Context, rules: Arc<Rules>) -> Vec<Effect> {
+        self.private_channels.forget_other_keys(&rules);
+        self.access.rules = Some(rules);
+        self.check_all(cx)
+    }
+
+    pub(crate) fn rules(&self) -> Option<&Rules> {
+        self.access.rules.as_deref()
+    }
+
+    /// Whether the end of a session's rule has come, so that [`check_all`](Self::check_all) is due.
+    pub(crate) fn has_expired_grant(&self, unix: u64) -> bool {
+        self.access.earliest_end.is_some_and(|end| end <= unix)
+    }
+
+    /// Puts a header into the queue.
+    pub(crate) fn await_check(&mut self, joiner: Joiner, auth: Option<Auth>) {
+        let conn = joiner.conn;
+        self.access.queue.push_back(conn);
+        let state = Conn::AwaitCheck(Box::new(AwaitCheck { joiner, auth }));
+        self.conns.insert(conn, state);
+    }
+
+    /// Checks headers from the queue, until one may join, their share of the time is used up, or
+    /// the event has reached its limit on work.
+    pub(crate) fn check_next(&mut self, cx: &mut Context) -> Option<Effect> {
+        while let Some(&conn) = self.access.queue.front() {
+            let rules = self.access.rules.clone()?;
+            let ahead = self.access.busy_until.since(cx.now.mono);
+            if ahead > BURST {
+                let at = cx.now.mono + (ahead - BURST / 2);
+                cx.out.timers.arm(at, Timer::Relief); // A4.5
+                return None;
+            }
+            if self.access.checks >= BATCH || self.has_replayed_enough() {
+                cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                return None;
+            }
+            self.access.checks += 1;
+            self.access.queue.pop_front();
+            // A connection in the queue has this state until it ends.
+            if let Some(Conn::AwaitCheck(waiting)) = self.conns.remove(&conn) {
+                self.access.busy_until = cx.now.mono + (ahead + rules.check_time());
+                if let Some(effect) = self.check_header(cx, &rules, *waiting) {
+                    return Some(effect);
+                }
+            }
+        }
+        None
+    }
+
+    /// Refuses a header before it can disturb an incumbent (A4.2).
+    fn check_header(&mut self, cx: &mut Context, rules: &Rules, it: AwaitCheck) -> Option<Effect> {
+        if it.joiner.is_query() {
+            return self.answer_query(cx, rules, it);
+        }
+        let AwaitCheck { mut joiner, auth } = it;
+        if joiner.is_feed() {
+            return self.check_feed_header(cx, Some(rules), joiner, auth);
+        }
+        let (conn, uid, channel) = (joiner.conn, &joiner.uid, &joiner.channel);
+        let key = match rules.find_key(uid, channel, auth.as_ref()) {
+            Ok(key) => key,
+            Err(violation) => return self.close_for_violation(cx, conn, violation), // A4.1
+        };
+        match rules.decide(key, uid, channel, cx.now.unix) {
+            Ok(grant) if joiner.is_watcher() && !grant.rights.may_read() => {
+                self.deny(cx, conn, Denial::WriteOnly, Some(grant.who)) // Q4.1
+            }
+            Ok(grant)
+                if self
+                    .private_channels
+                    .refuses(cx, (key, &grant.terms), channel) =>
+            {
+                self.deny(cx, conn, Denial::TooManyChannels, Some(grant.who)) // Y3.3
+            }
+            Ok(grant) => {
+                let mut permit = self.access.permit(key.cloned(), grant);
+                if let Some(key) = key.filter(|_| joiner.extensions.wants_access) {
+                    permit.watch = Some(Box::new(self.access.watch_key(rules, key, cx.now.unix)));
+                }
+                joiner.permit = Some(permit);
+                self.claim_uid(cx, joiner)
+            }
+            Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
+        }
+    }
+
+    /// Applies the rules to every session again (A6.1). The caller applies the effects afterwards, so
+    /// that nobody who has lost a right gets the announcement of a newcomer.
+    pub(crate) fn check_all(&mut self, cx: &mut Context) -> Vec<Effect> {
+        let Some(rules) = self.access.rules.clone() else {
+            return Vec::new();
+        };
+        self.access.earliest_end = None;
+        // Newcomers come first: they would join when their incumbents are closed.
+        let (mut conns, mut members) = (Vec::new(), Vec::new());
+        for (&conn, state) in &self.conns {
+            match state {
+                Conn::AwaitIncumbent(waiting) => conns.push((conn, waiting.incumbents[0])),
+                Conn::Joined(_) => members.push((conn, conn)),
+                Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => {}
+            }
+        }
+        let check = |(conn, member)| self.check_again(cx, &rules, conn, member);
+        let effects = conns.into_iter().chain(members).filter_map(check).collect();
+        self.update_rates(cx); // A8.1
+        self.report_key_changes(cx, &rules);
+        effects
+    }
+
+    /// `member` has the uid and the channel of `conn`.
+    fn check_again(
+        &mut self,
+        cx: &mut Context,
+        rules: &Rules,
+        conn: ConnId,
+        member: ConnId,
+    ) -> Option<Effect> {
+        let session = self.session(member)?;
+        if session.feed.is_some() {
+            return self.check_feed_again(cx, rules, conn);
+        }
+        let (uid, channel) = (session.name(), &cx.channels.get(session.group)?.name);
+        let permit = match self.conns.get_mut(&conn)? {
+            Conn::Joined(session) => &mut session.permit,
+            Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,
+            Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => return None,
+        };
+        let is_member = conn == member;
+        // Without a permit, it came before the first rules. A member may have sent messages since.
+        let (key, had, who, has_sent) = match permit.as_deref() {
+            Some(it) => (
+                it.key.clone(),
+                it.grant.rights,
+                Some(it.grant.who.clone()),
+                it.has_sent,
+            ),
+            None => (cx.config.key.clone(), Rights::ReadWrite, None, is_member),
+        };
+        let from = permit.as_ref().map_or(0, |it| it.grant.from);
+        let denial = match rules.decide(key.as_ref(), &uid, channel, cx.now.unix) {
+            Err(refusal) => refusal.denial, // A6.1
+            Ok(grant) if had.may_read() && !grant.rights.may_read() => Denial::WriteOnly, // A6.1
+            Ok(grant) if has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
+            // A6.2
+            Ok(grant) if is_member && had != grant.rights && had != Rights::ReadWrite => {
+                return self.close(cx, conn, Closing::Restarting);
+            }
+            // V4.5
+            Ok(grant) if is_member && from != grant.from => {
+                return self.close(cx, conn, Closing::Restarting);
+            }
+            Ok(grant) => {
+                let watch = permit.take().and_then(|permit| permit.watch);
+                let renewed = permit.insert(self.access.permit(key, grant)); // A6.2
+                renewed.has_sent = has_sent;
+                renewed.watch = watch;
+                return None;
+            }
+        };
+        // A6.1
+        if key.is_some_and(|key| !rules.has_key(&key)) {
+            return self.deny(cx, conn, Denial::Withdrawn, who);
+        }
+        self.deny(cx, conn, denial, who)
+    }
+
+    pub(crate) fn deny(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        denial: Denial,
+        who: Option<Name>,
+    ) -> Option<Effect> {
+        // A runtime expects decisions only if it has set rules or blocks.
+        if self.access.rules.is_some() || denial == Denial::Blocked {
+            cx.out.emit(Output::Decision(Decision {
+                conn,
+                who,
+                denial: Some(denial),
+                was_member: self.session(conn).is_some(),
+            }));
+            cx.out.stats.violations += 1;
+        } else {
+            cx.out.report_violation(conn, denial.violation());
+        }
+        self.close(cx, conn, CloseReason::Denied(denial))
+    }
+}
+
+impl Access {
+    pub(crate) fn permit(&mut self, key: Option<Key>, grant: Grant) -> Box<Permit> {
+        self.earliest_end = self.earliest_end.into_iter().chain(grant.end).min();
+        Box::new(Permit {
+            key,
+            grant,
+            has_sent: false,
+            watch: None,
+        })
+    }
+}
+
+impl Permit {
+    pub(crate) fn who(&self) -> &Name {
+        &self.grant.who
+    }
+
+    pub(super) fn terms(&self) -> &Terms {
+        &self.grant.terms
+    }
+
+    pub(crate) fn admission(&self, conn: ConnId) -> Decision {
+        Decision {
+            conn,
+            who: Some(self.grant.who.clone()),
+            denial: None,
+            was_member: false,
+        }
+    }
+
+    /// Notes a message of the session. Returns the rule's `who`, as an error if it may not write
+    /// (A5.1).
+    pub(crate) fn use_write(&mut self) -> Result<Name, Name> {
+        self.has_sent = true;
+        match self.grant.rights.may_write() {
+            true => Ok(self.grant.who.clone()),
+            false => Err(self.grant.who.clone()),
+        }
+    }
+}
+
+impl Joiner {
+    /// Whether its replay may contain a message.
+    pub(crate) fn wants_history(&self) -> bool {
+        let may_read = self
+            .permit
+            .as_ref()
+            .is_none_or(|it| it.grant.rights.may_read());
+        may_read
+            && self
+                .extensions
+                .replay
+                .as_ref()
+                .is_none_or(|it| it.last != Some(0))
+    }
+
+    pub(crate) fn who(&self) -> Option<Name> {
+        Some(self.permit.as_ref()?.grant.who.clone())
+    }
+
+    /// Its key, and what the rules say about its limits.
+    pub(crate) fn terms(&self) -> Option<(Option<&Key>, &Terms)> {
+        let permit = self.permit.as_ref()?;
+        Some((permit.key.as_ref(), permit.terms()))
+    }
+
+    pub(crate) fn hidden_before(&self) -> u64 {
+        self.permit.as_ref().map_or(0, |it| it.grant.from)
+    }
+}
+
+impl Session {
+    pub(crate) fn rights(&self) -> Rights {
+        let permit = self.permit.as_ref();
+        permit.map_or(Rights::ReadWrite, |it| it.grant.rights)
+    }
+
+    /// It may not read older messages (V4.5).
+    pub(crate) fn hidden_before(&self) -> u64 {
+        self.permit.as_ref().map_or(0, |it| it.grant.from)
+    }
+
+    pub(super) fn may_moderate(&self) -> bool {
+        self.permit.as_ref().is_some_and(|it| it.grant.may_moderate)
+    }
+}
+
+/// Time for checks in a row, before other events get their turn.
+const BURST: Duration = Duration::from_millis(2);

@@ -1,0 +1,100 @@
+//! Devices: sessions of one person that share a uid (spec: Y1), and their reports (spec: Y2).
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::api::{ConnId, Name};
+use crate::channel::Channel;
+use crate::session::{DeliveryState, Joiner, Session, Sessions};
+use crate::wire::envelope::{self, Since};
+
+/// What decides whether a session may share its uid.
+#[derive(Clone, Debug, PartialEq, Hash)]
+pub(crate) struct Device {
+    id: String,
+    person: Option<[u8; 32]>,
+    /// The hash of the session's token.
+    token: Option<u64>,
+    /// The sequence numbers of the messages that it has sent before its replay. The uid does not
+    /// identify these, because the person's other devices have the same one.
+    pub(crate) sent_early: Vec<u64>,
+}
+
+impl Device {
+    /// `is_bound`: the uid has an owner, so each session with it has proved to be that person.
+    pub(crate) fn coexists_with(&self, other: &Self, is_bound: bool) -> bool {
+        let is_one_person = is_bound || self.person.is_some() && self.person == other.person;
+        let shares_token = self.token.is_some() && self.token == other.token;
+        is_one_person && self.id != other.id && !shares_token // Y1.2
+    }
+}
+
+impl Joiner {
+    /// `None` unless the header has the field `device`. A watcher takes no uid, so it is no device.
+    pub(crate) fn device(&self) -> Option<Box<Device>> {
+        let request = self.extensions.device.as_ref()?;
+        let entries = self.extensions.entries.as_ref();
+        Some(Box::new(Device {
+            id: request.device.clone().filter(|_| !self.is_watcher())?,
+            person: request.person,
+            token: entries.map(|it| envelope::sender(&it.token)),
+            sent_early: Vec::new(),
+        }))
+    }
+
+    /// The hash of the field `person`.
+    pub(crate) fn person(&self) -> Option<[u8; 32]> {
+        self.extensions.device.as_ref()?.person
+    }
+
+    /// What the user has read, if the joiner is a watcher that reports it.
+    pub(crate) fn seen(&self) -> Option<&Since> {
+        let request = self.extensions.device.as_ref()?;
+        request.seen.as_ref().filter(|_| self.is_watcher())
+    }
+
+    /// Whether it only reports or asks something. Such a watcher gets no messages (Y2.1).
+    pub(crate) fn is_report(&self) -> bool {
+        let request = self.extensions.device.as_ref();
+        self.extensions.watch == Some(0)
+            && request.is_some_and(|it| it.seen.is_some() || it.owners.is_some())
+    }
+}
+
+impl Session {
+    /// Its key among the members of the channel.
+    pub(crate) fn member_key(&self, conn: ConnId) -> Name {
+        match self.device {
+            Some(_) => Channel::device_key(&self.uid, conn),
+            None => self.uid.clone(),
+        }
+    }
+
+    /// Notes that a device's next message will have the sequence number after the channel's last.
+    pub(crate) fn note_message(&mut self, channel: Option<&Channel>) {
+        use DeliveryState::{AwaitHistory, CatchingUp};
+        if let (Some(device), Some(channel)) = (&mut self.device, channel)
+            && matches!(self.delivery, AwaitHistory(_) | CatchingUp(_))
+        {
+            device.sent_early.push(channel.seq + 1);
+        }
+    }
+}
+
+impl Sessions {
+    /// The session of a device, if it has a token.
+    pub(crate) fn find_device(&self, channel: &Channel, uid: &str, id: &str) -> Option<ConnId> {
+        channel.sessions_of(uid).find(|conn| {
+            let device = self
+                .session(*conn)
+                .and_then(|session| session.device.as_ref());
+            device.is_some_and(|device| device.id == id && device.token.is_some())
+        })
+    }
+
+    /// Whether a uid belongs to a name that is bound to a key.
+    pub(crate) fn is_bound(&self, uid: &str) -> bool {
+        self.rules().is_some_and(|rules| rules.owner(uid).is_some())
+    }
+}

@@ -1,0 +1,150 @@
+//! Finds the place of a feed's cursor, and the losses after that place (spec: Z3.1, Z3.2, Z3.5, Z3.6).
+
+use alloc::vec::Vec;
+
+use super::feed::Feed;
+use super::feed_replay::Source;
+use crate::api::Record;
+use crate::context::Context;
+use crate::feed::{Cursor, Start};
+use crate::history::calendar::EARLIEST;
+
+/// The clock of a peer can put the stamps of another server this far ahead of their dates. In microseconds.
+const SKEW_MAX: u64 = 10 * 60 * 1_000_000;
+
+/// Where a feed resumes, and whether that place is so uncertain that the feed needs a notice. A cursor from a wrong
+/// clock or from another product has no place (V8.5).
+pub(super) fn locate(
+    cx: &Context,
+    cursor: Cursor,
+    sources: &[Source<'_>],
+) -> (Option<Start>, bool) {
+    let (stamps, from) = (&cx.stamps, cursor.ts());
+    let is_plausible = !cx.is_in_future(from) && (cursor.run().is_none() || from >= EARLIEST);
+    let by_date = (is_plausible || cursor.is_time()).then(|| Start::at_date_of(cursor));
+    if let Some(run) = stamps.run_of(cursor) {
+        return (
+            Some(Start::after_stamp(from.min(run.last))),
+            from > run.last,
+        ); // Z3.6
+    }
+    if cursor.run().is_some() {
+        let earlier = Cursor::at_time(from.saturating_sub(SKEW_MAX));
+        return (by_date.map(|_| Start::at_date_of(earlier)), true); // Z3.6
+    }
+    let found = find(cursor, sources);
+    if !stamps.are_stored() || cursor.is_time() {
+        // Without a store, an earlier run has taken its messages with it. Peers supply them in another order.
+        let is_gone = found.is_none() && from < cx.wall_clock.started && !cx.config.store_history;
+        let is_of_run = from >= cx.wall_clock.started + cx.peer_lead;
+        let exact =
+            found.filter(|start| is_of_run || start.from == from && cx.config.store_history);
+        return (exact.or(by_date), is_gone || !is_plausible);
+    }
+    let is_known = stamps.run_at(from).is_some();
+    match found {
+        Some(start) if start.from == from => (Some(start), !is_known),
+        None if is_known => {
+            let mut start = Start::at_date_of(cursor);
+            start.is_date = false;
+            (Some(start), false)
+        }
+        // This server would have given the message another cursor.
+        Some(_) | None => (by_date, !is_known), // Z3.6
+    }
+}
+
+/// The place after the message that has this cursor by its date, if a window contains that message.
+fn find(cursor: Cursor, sources: &[Source<'_>]) -> Option<Start> {
+    let of_date = sources.iter().flat_map(|(channel, _)| {
+        let messages = channel.history.messages_at(cursor.ts());
+        messages.map(|(arrival, stamp, record)| (arrival, stamp, &*channel.name, record))
+    });
+    let mut of_date: Vec<(u64, u64, &str, &Record)> = of_date.collect();
+    of_date.sort_unstable_by_key(|(arrival, ..)| *arrival);
+    let mut known = Vec::new();
+    for (_, stamp, channel, record) in of_date {
+        known.push(Cursor::of(channel, record.id(), stamp));
+        if cursor.is_of(channel, record.id(), record.ts) {
+            return Some(Start {
+                from: stamp,
+                is_date: false,
+                known,
+            });
+        }
+    }
+    None
+}
+
+impl Feed {
+    /// The highest stamp among the messages that the feed lacks, and that no window can supply. `counts` selects the
+    /// channels, and gets the empty name for unknown ones.
+    pub(super) fn latest_loss(
+        &self,
+        cx: &Context,
+        start: &Start,
+        sources: &[Source<'_>],
+        counts: impl Fn(&str) -> bool,
+    ) -> Option<u64> {
+        let mut latest = None;
+        let mut add = |channel: &str, id, ts, stamp| {
+            let is_visible = || self.may_read(channel, ts);
+            if start.lacks(channel, id, ts, stamp) && is_visible() && counts(channel) {
+                latest = latest.max(Some(stamp.min(cx.stamps.head())));
+            }
+        };
+        for (channel, from) in sources {
+            for mark in channel.history.losses.iter() {
+                add(&channel.name, Some(mark.id()), mark.ts, mark.stamp);
+            }
+            for (stamp, expired) in channel.history.messages_before(*from) {
+                add(&channel.name, Some(expired.id()), expired.ts, stamp);
+            }
+        }
+        for (channel, ts, stamp) in cx.channels.forgotten.latest() {
+            add(channel, None, ts, stamp);
+        }
+        latest
+    }
+
+    /// The latest stamp at which the feed's channels have changed behind their readers (Z3.6).
+    pub(super) fn latest_change(&self, cx: &Context, start: &Start) -> u64 {
+        let changes = cx.stamps.changes.iter().filter(|(channel, change)| {
+            start.lacks(channel, None, change.ts, change.stamp) && self.may_read(channel, change.ts)
+        });
+        changes.fold(cx.stamps.doubted, |latest, (_, change)| {
+            latest.max(change.stamp)
+        })
+    }
+
+    /// The stamp that a feed has to pass, so that it hears of no loss and no change again.
+    pub(super) fn end_of_notices(&self, cx: &Context, sources: &[Source<'_>]) -> u64 {
+        let everything = Start::default();
+        let lost = self.latest_loss(cx, &everything, sources, |_| true);
+        lost.unwrap_or(0).max(self.latest_change(cx, &everything))
+    }
+
+    /// V4.5
+    pub(crate) fn may_read(&self, channel: &str, ts: u64) -> bool {
+        channel.is_empty()
+            || self
+                .scope
+                .hidden_before(channel)
+                .is_some_and(|from| from <= ts)
+    }
+}
+
+/// The cursor of a confirmation. `newest` is the stamp and the cursor of the feed's last message, and `passed` is a
+/// stamp that the cursor must cover too. The head would reveal the traffic of other channels.
+pub(super) fn confirmed(cx: &Context, newest: Option<(u64, Cursor)>, passed: u64) -> Cursor {
+    let stamps = &cx.stamps;
+    let local = stamps.local_cursor(passed.max(stamps.first()));
+    match (newest, local) {
+        (Some((stamp, cursor)), Some(_)) if stamp >= passed && stamps.run_at(stamp).is_some() => {
+            cursor
+        }
+        (Some((stamp, cursor)), None) if stamp >= stamps.doubted => cursor,
+        (_, Some(local)) => local,
+        (_, None) => Cursor::at_time(cx.now.unix),
+    }
+}

@@ -1,0 +1,156 @@
+//! Answers queries, and tells sessions when their keys change (spec: A10, A11).
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+
+use super::access::{Access, AwaitCheck};
+use crate::access::{Denial, Refusal, Rights, Rules};
+use crate::api::{Closing, ConnId, Frame, Key, Output, Source, Violation};
+use crate::context::Context;
+use crate::session::{Conn, Effect, Joiner, Session, Sessions};
+use crate::wire::header::Extensions;
+use crate::wire::query::{self, Query};
+
+/// The state of a session whose header has `access`.
+#[derive(Clone, Copy, Debug, PartialEq, Hash)]
+pub(crate) struct KeyWatch {
+    tag: u64,
+    /// Nothing before the answer.
+    told: Option<Standing>,
+}
+
+/// The content of a notice (A11.2).
+#[derive(Clone, Copy, Debug, PartialEq, Hash)]
+struct Standing {
+    tag: u64,
+    rights: Rights,
+    may_moderate: bool,
+}
+
+impl Joiner {
+    pub(super) fn is_query(&self) -> bool {
+        &*self.uid == query::UID
+    }
+}
+
+impl Sessions {
+    /// Handles a first frame that lacks a field of a header. A query waits for its check like a header (A4.5).
+    pub(crate) fn handle_query(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        source: Source,
+        frame: &Frame,
+    ) -> Option<Effect> {
+        let Some(query) = Query::parse(frame).filter(|_| self.access.rules.is_some()) else {
+            return self.close_for_violation(cx, conn, Violation::HeaderMissingMember);
+        };
+        let joiner = Joiner {
+            conn,
+            uid: query::UID.into(),
+            channel: query.channel,
+            source,
+            extensions: Extensions::default(),
+            permit: None,
+        };
+        self.await_check(joiner, Some(query.auth));
+        None
+    }
+
+    /// A10.2
+    pub(super) fn answer_query(
+        &mut self,
+        cx: &mut Context,
+        rules: &Rules,
+        query: AwaitCheck,
+    ) -> Option<Effect> {
+        let Joiner { conn, channel, .. } = query.joiner;
+        let key = match rules.find_key(query::UID, &channel, query.auth.as_ref()) {
+            Ok(Some(key)) => key,
+            Ok(None) => return self.deny(cx, conn, Denial::NoKey, None),
+            Err(violation) => return self.close_for_violation(cx, conn, violation),
+        };
+        match rules.describe(key, &channel, cx.now.unix) {
+            Ok(description) => {
+                let frames = description.into();
+                cx.out.emit(Output::Send { conn, frames });
+                self.close(cx, conn, Closing::Answer)
+            }
+            Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
+        }
+    }
+
+    /// Sends the notices of A11.2, after the permits were renewed.
+    pub(super) fn report_key_changes(&mut self, cx: &mut Context, rules: &Rules) {
+        // Many sessions can share a key.
+        let mut tags = BTreeMap::new();
+        for (&conn, state) in &mut self.conns {
+            let permit = match state {
+                Conn::Joined(session) => &mut session.permit,
+                Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,
+                Conn::AwaitHeader { .. } | Conn::AwaitCheck(_) => continue,
+            };
+            let Some(permit) = permit else { continue };
+            let (Some(key), Some(watch)) = (&permit.key, &mut permit.watch) else {
+                continue;
+            };
+            let current_tag = || self.access.watch_key(rules, key, cx.now.unix).tag;
+            watch.tag = *tags.entry(key.digest()).or_insert_with(current_tag);
+            if let Some(told) = watch.told
+                && let Conn::Joined(session) = state
+                && !session.is_lagging()
+                && let Some(standing) = session.tell_standing()
+                && standing != told
+            {
+                let frames = standing.notice().into();
+                cx.out.emit(Output::Send { conn, frames });
+            }
+        }
+    }
+}
+
+impl Access {
+    /// Also has the sessions checked when any rule of the key expires.
+    pub(super) fn watch_key(&mut self, rules: &Rules, key: &Key, unix: u64) -> KeyWatch {
+        let expiry = rules.next_expiry(key, unix);
+        self.earliest_end = self.earliest_end.into_iter().chain(expiry).min();
+        KeyWatch {
+            tag: rules.tag(key, unix),
+            told: None,
+        }
+    }
+}
+
+impl Session {
+    /// The field `access` of the answer, after a comma, if the session has asked for it (A11.1).
+    pub(super) fn access_field(&mut self) -> String {
+        let field = |standing: Standing| format!(r#","access":"{:016x}""#, standing.tag);
+        self.tell_standing().map(field).unwrap_or_default()
+    }
+
+    /// Returns the current standing, and notes that the client knows it.
+    fn tell_standing(&mut self) -> Option<Standing> {
+        let (rights, may_moderate) = (self.rights(), self.may_moderate());
+        let watch = self.permit.as_mut()?.watch.as_mut()?;
+        watch.told = Some(Standing {
+            tag: watch.tag,
+            rights,
+            may_moderate,
+        });
+        watch.told
+    }
+}
+
+impl Standing {
+    fn notice(self) -> Frame {
+        let Self {
+            tag,
+            rights,
+            may_moderate,
+        } = self;
+        let line =
+            format!(r#"{{"access":"{tag:016x}","rights":"{rights}","moderate":{may_moderate}}}"#);
+        Frame::text(line + "\n")
+    }
+}

@@ -1,0 +1,194 @@
+//! Frames for single members of a channel: notices, and messages that some may not read (spec: V2.4,
+//! V3.3, V4.5).
+
+use alloc::vec::Vec;
+
+use super::feed::send_to_feeds;
+use super::feed_catch_up::FeedProgress;
+use super::live_stubs::Item;
+use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
+use crate::channel::DateCorrection;
+use crate::context::Context;
+use crate::history::IdRange;
+use crate::session::{DeliveryState, Session, Sessions};
+use crate::wire::envelope;
+use crate::wire::replay::{self, GAP_NOTICE};
+
+impl Sessions {
+    /// Tells the members that messages up to this time will never arrive.
+    pub(crate) fn report_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
+        let channel = cx.channels.get(group).into_iter();
+        for &conn in channel.flat_map(|it| it.members.values()) {
+            self.note_gap_in_catch_up(conn, ts);
+        }
+        send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
+        self.send_to_members(cx, group, |_, session| {
+            let is_concerned = session.is_live() && session.gaps_from()? <= ts; // V2.4
+            is_concerned.then(|| Frame::text(GAP_NOTICE).into())
+        });
+    }
+
+    /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
+    /// recognize a duplicate by its number, so it gets a gap notice instead.
+    pub(crate) fn send_restored(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
+        let has_expired = cx
+            .retention(group)
+            .is_some_and(|keep| record.ts < keep.expired_before(cx.now.unix));
+        let node = cx.node_id;
+        for group in cx
+            .channels
+            .get(group)
+            .into_iter()
+            .flat_map(|channel| channel.feeds(record.ts))
+        {
+            if self.feeds.told_of_restore.insert(group, cx.now.mono) != Some(cx.now.mono) {
+                cx.out.emit(Output::Broadcast {
+                    group,
+                    except: None,
+                    frames: Frame::text(GAP_NOTICE).into(),
+                });
+            }
+        }
+        self.send_to_members(cx, group, |_, session| {
+            let numbering = session
+                .numbering
+                .as_ref()
+                .filter(|_| session.is_live() && !session.is_report)?;
+            let is_wanted = numbering.notices_from?.max(session.hidden_before()) <= record.ts;
+            let since = numbering.since.as_ref();
+            let has_it = numbering.number_of(record, node).is_some()
+                || since.is_some_and(|since| since.covers(record.id()));
+            let frame = || {
+                if has_expired {
+                    Frame::text(GAP_NOTICE)
+                } else {
+                    envelope::entry(record)
+                }
+            };
+            (is_wanted && !has_it).then(|| frame().into()) // V2.6
+        });
+    }
+
+    pub(crate) fn report_deletion_in_catch_up(
+        &self,
+        cx: &mut Context,
+        channel: &str,
+        range: IdRange,
+    ) {
+        for &conn in &self.feeds.catching_up {
+            if let Some(feed) = self.feed(conn)
+                && feed.scope.hidden_before(channel).is_some()
+                && let Some(catch_up) = self.session(conn).and_then(Session::catch_up)
+                && catch_up
+                    .feed
+                    .as_ref()
+                    .is_some_and(FeedProgress::is_confirmed)
+            {
+                let frames = crate::feed::deletion(channel, range).into();
+                cx.out.emit(Output::Send { conn, frames });
+            }
+        }
+    }
+
+    /// Moves the starts of sessions that have joined while the clock was wrong to the time before the error.
+    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection, now: u64) {
+        let correct = |date: &mut u64, earliest: u64| {
+            if *date > correction.latest_right {
+                *date = correction.floor.max(earliest)
+            }
+        };
+        for conn in self.conns.values_mut() {
+            let crate::session::Conn::Joined(session) = conn else {
+                continue;
+            };
+            let hidden_before = session.hidden_before();
+            if let Some(from) = session
+                .numbering
+                .as_mut()
+                .and_then(|numbering| numbering.notices_from.as_mut())
+            {
+                correct(from, hidden_before);
+            }
+            if let DeliveryState::CatchingUp(catch_up) = &mut session.delivery {
+                correct(&mut catch_up.plan.floor, hidden_before);
+                catch_up.note_new_dates(now);
+            }
+        }
+    }
+
+    pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
+        let channel = cx.channels.get(group).map_or("", |it| &it.name);
+        let state = replay::state(cx.deletions.digest_of(channel));
+        let notice = replay::deletion_notices(&[range], &state).pop();
+        self.send_to_members(cx, group, |_, session| {
+            session.notices_from().filter(|_| !session.is_lagging())?;
+            notice.clone().map(Into::into)
+        });
+    }
+
+    /// Sends a message to the members that may read it, in place of a broadcast. `bare` is its form
+    /// for members without a token.
+    pub(crate) fn send_to_permitted(
+        &mut self,
+        cx: &mut Context,
+        (group, except): (GroupId, Option<ConnId>),
+        record: &Record,
+        bare: &Frames,
+    ) {
+        let enveloped = envelope::entry(record);
+        let mut in_line = Vec::new();
+        self.send_to_members(cx, group, |conn, session| {
+            let may_read = session.rights().may_read() && session.hidden_before() <= record.ts; // V4.5
+            let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
+            let receives = may_read && is_recipient;
+            if receives && session.gets_live_stubs() {
+                in_line.push(conn);
+                return None;
+            }
+            receives.then(|| match session.numbering {
+                Some(_) => enveloped.clone().into(),
+                None => bare.clone(),
+            })
+        });
+        for conn in in_line {
+            self.send_in_line(cx, group, Item::Entry(conn, record.clone()));
+        }
+    }
+
+    fn send_to_members(
+        &self,
+        cx: &mut Context,
+        group: GroupId,
+        mut frames_for: impl FnMut(ConnId, &Session) -> Option<Frames>,
+    ) {
+        let channel = cx.channels.get(group).into_iter();
+        for &conn in channel.flat_map(|it| it.members.values()) {
+            if let Some(frames) = self.session(conn).and_then(|it| frames_for(conn, it)) {
+                cx.out.emit(Output::Send { conn, frames });
+            }
+        }
+    }
+}
+
+impl Session {
+    /// If the session gets notices, the time from which losses concern it.
+    pub(super) fn notices_from(&self) -> Option<u64> {
+        self.numbering.as_ref()?.notices_from
+    }
+
+    /// A new loss from this time on causes a notice.
+    pub(super) fn gaps_from(&self) -> Option<u64> {
+        let from = self.notices_from()?;
+        Some(if self.numbering.as_ref()?.is_resumed_watcher {
+            self.hidden_before()
+        } else {
+            from
+        })
+    }
+
+    /// Whether it receives new messages.
+    pub(super) fn is_live(&self) -> bool {
+        use DeliveryState::{Live, Replaying};
+        matches!(self.delivery, Live | Replaying { .. })
+    }
+}

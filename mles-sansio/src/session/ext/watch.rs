@@ -1,0 +1,141 @@
+//! Watchers: members that only read, are not announced and take no uid (spec: Q4).
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use crate::api::{EntryId, Name, NodeId, Record};
+use crate::channel::{Channel, Position};
+use crate::context::Context;
+use crate::session::{Joiner, Session};
+use crate::wire::envelope::Since;
+use crate::wire::header::announces;
+
+impl Joiner {
+    pub(crate) fn is_watcher(&self) -> bool {
+        self.extensions.watch.is_some()
+    }
+
+    /// The uid of its session. That of a watcher is not a valid uid (H1.9), so nobody can claim it.
+    pub(crate) fn session_uid(&self) -> Name {
+        match self.is_watcher() {
+            true => format!("{}\0{}", self.uid, self.conn.0).into(), // Q4.1
+            false => self.uid.clone(),
+        }
+    }
+}
+
+impl Session {
+    /// The uid of its header.
+    pub(crate) fn name(&self) -> Name {
+        match self.uid.split_once('\0').filter(|_| self.is_watcher) {
+            Some((uid, _)) => uid.into(),
+            None => self.uid.clone(),
+        }
+    }
+}
+
+/// The last entry that the replay of a watcher leaves out: it has at most `last` messages, and none
+/// before an entry that `since` covers (Q4.2).
+pub(crate) fn replay_start(
+    cx: &Context,
+    channel: &Channel,
+    last: u64,
+    since: Option<&Since>,
+) -> Option<Position> {
+    let is_covered = |it: &&Record| since.is_some_and(|since| since.covers(it.id()));
+    let covered = channel.known_entries().filter(is_covered);
+    let is_message = |it: &&Record| !announces(&it.frame, &it.uid, &channel.name);
+    let messages = channel.known_entries().filter(is_message);
+    let mut positions: Vec<_> = messages.map(|it| it.order()).collect();
+    positions.sort_unstable();
+    let too_old = positions
+        .into_iter()
+        .nth_back(usize::try_from(last).unwrap_or(usize::MAX));
+    // A large message leaves the history before older ones (M3.12).
+    let evicted = channel.history.losses.own().filter(|mark| {
+        since.is_some_and(|since| since.highest(mark.id().server) == Some(mark.seq))
+    });
+    let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
+    let deleted = since.into_iter().flat_map(Since::iter).filter_map(|id| {
+        let deletion = cx.deletions.find(&channel.name, id)?;
+        // Only the last message of a range has a known date. One of this run is not older than the run.
+        let date = match deletion.range.high == id.number {
+            true => deletion.newest,
+            false if id.server == EntryId::new(cx.node_id, 0).server => {
+                deletion.newest.min(cx.wall_clock.earliest)
+            }
+            false => return None,
+        };
+        (!cx.is_in_future(date)).then_some((date, NodeId(0), 0))
+    });
+    covered
+        .map(|it| it.order())
+        .chain(evicted)
+        .chain(deleted)
+        .chain(too_old)
+        .max() // Q4.2
+}
+
+/// The date and the stamp of the message after which a watcher resumes. Both are too low if the window has no trace of
+/// that message. `floor` is the start of the replay.
+fn place_of(cx: &Context, channel: &Channel, since: &Since, floor: u64) -> (u64, u64) {
+    let last = replay_start(cx, channel, u64::MAX, Some(since));
+    let date = last.map_or(floor, |(ts, ..)| ts.max(floor));
+    let covered = arrivals(channel).filter(|(id, ..)| since.covers(*id));
+    (
+        date,
+        covered.fold(date, |latest, (.., stamp)| latest.max(stamp)),
+    )
+}
+
+/// The id, the date and the stamp of each message and loss of a window.
+fn arrivals(channel: &Channel) -> impl Iterator<Item = (EntryId, u64, u64)> {
+    let held = channel
+        .history
+        .newest_messages()
+        .map(|(stamp, record)| (record.id(), record.ts, stamp));
+    held.chain(
+        channel
+            .history
+            .losses
+            .iter()
+            .map(|mark| (mark.id(), mark.ts, mark.stamp)),
+    )
+}
+
+/// What the replay of a watcher leaves out by its date, although it may have arrived after the watcher's id (V6.6).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct Overtaken {
+    /// The stamp of the watcher's id, or a lower one. The archive may know it better.
+    pub(crate) passed: u64,
+    /// The highest stamp among such messages, as far as the node knows them.
+    pub(crate) latest: u64,
+    pub(crate) hidden_before: u64,
+}
+
+impl Overtaken {
+    pub(super) fn of(
+        cx: &Context,
+        channel: &Channel,
+        since: &Since,
+        floor: u64,
+        hidden_before: u64,
+    ) -> Self {
+        let (date, passed) = place_of(cx, channel, since, floor);
+        let older = arrivals(channel)
+            .filter(|(id, ts, _)| (hidden_before..=date).contains(ts) && !since.covers(*id));
+        let change = cx
+            .stamps
+            .changes
+            .get(&channel.name)
+            .filter(|change| change.ts >= hidden_before);
+        let stamps = older
+            .map(|(.., stamp)| stamp)
+            .chain(change.map(|change| change.stamp));
+        Self {
+            passed,
+            latest: stamps.fold(cx.stamps.doubted, u64::max),
+            hidden_before,
+        }
+    }
+}

@@ -15,6 +15,7 @@ use crate::history::stamps::Stamps;
 use crate::history::{self, Retention, Retentions, TrustedTime};
 
 mod conn_event;
+mod deadline;
 mod expiry;
 mod sink;
 #[cfg(test)]
@@ -23,6 +24,7 @@ mod timers;
 mod wall_clock;
 
 pub(crate) use conn_event::ConnEvent;
+pub(crate) use deadline::{Awaited, Deadline, Work};
 pub(crate) use sink::Sink;
 use wall_clock::WallClock;
 

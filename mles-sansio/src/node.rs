@@ -12,7 +12,7 @@ use crate::api::{
 };
 use crate::bridge::{Bridges, Demand};
 use crate::channel::Noticed;
-use crate::context::{ConnEvent, Context};
+use crate::context::{Awaited, ConnEvent, Context, Deadline, Work};
 use crate::peering::Peering;
 use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
@@ -188,7 +188,10 @@ impl Node {
         self.settle();
         // Joining a channel on a link costs memory too.
         if self.cx.channels.cost() > cost.max(self.cx.config.history_bytes) {
-            self.cx.out.timers.arm(now.mono, Timer::Relief);
+            self.cx
+                .out
+                .timers
+                .arm(now.mono, Deadline::Work(Work::Unfinished));
         }
         if !self.subscribers.outputs.is_empty() {
             let outputs = self.subscribers.outputs.drain(..);
@@ -207,7 +210,7 @@ impl Node {
         let timer = self.cx.out.timers.next();
         match self.subscribers.next_due() {
             Some(at) if timer.is_none_or(|(other, _)| at < other) => Some((at, Timer::Relief)),
-            Some(_) | None => timer,
+            Some(_) | None => timer.map(|(at, deadline)| (at, deadline.timer())),
         }
     }
 
@@ -302,29 +305,29 @@ impl Node {
         }
     }
 
-    fn handle_timer(&mut self, timer: Timer) -> Option<Effect> {
+    fn handle_timer(&mut self, timer: Deadline) -> Option<Effect> {
         let (cx, sessions, peering) = (&mut self.cx, &mut self.sessions, &mut self.peering);
         match timer {
-            Timer::Header(conn) if peering.owns(conn) => {
+            Deadline::Header(conn) if peering.owns(conn) => {
                 peering.close_for_violation(cx, conn, Violation::HeaderTimeout); // O1.8
             }
-            Timer::Header(conn) => {
+            Deadline::Header(conn) => {
                 return sessions.close_for_violation(cx, conn, Violation::HeaderTimeout); // H3.1
             }
-            Timer::KeepAlive(conn) if peering.owns(conn) => peering.keep_alive(cx, conn),
-            Timer::KeepAlive(conn) => return sessions.keep_alive(cx, conn),
-            Timer::Probe(conn) => return sessions.incumbent_timed_out(cx, conn),
-            Timer::History(conn) if sessions.is_catching_up(conn) => {
+            Deadline::KeepAlive(conn) if peering.owns(conn) => peering.keep_alive(cx, conn),
+            Deadline::KeepAlive(conn) => return sessions.keep_alive(cx, conn),
+            Deadline::Probe(conn) => return sessions.incumbent_timed_out(cx, conn),
+            Deadline::History(conn, Awaited::Archive) => {
                 sessions.abandon_fetches(cx, conn); // V4.3
             }
-            Timer::History(conn) => sessions.end_wait(cx, conn), // W1.1
-            Timer::Replay(conn) => sessions.mark_lagging(cx, conn, LagCause::ReplayTimeout), // L3.7
-            Timer::Turn(conn) => peering.close_for_violation(cx, conn, Violation::TurnTimeout),
-            Timer::Dial => peering.dial_next_peer(cx),
-            Timer::Review => peering.links.recheck_due_channels(cx),
-            Timer::Bridge(bridge, group) => self.bridges.handle_timer(cx, (bridge, group)),
-            Timer::Expiry => cx.expire_history(),
-            Timer::Relief => {
+            Deadline::History(conn, Awaited::Upstream) => sessions.end_wait(cx, conn), // W1.1
+            Deadline::Replay(conn) => sessions.mark_lagging(cx, conn, LagCause::ReplayTimeout), // L3.7
+            Deadline::Turn(conn) => peering.close_for_violation(cx, conn, Violation::TurnTimeout),
+            Deadline::Dial => peering.dial_next_peer(cx),
+            Deadline::Recheck => peering.links.recheck_due_channels(cx),
+            Deadline::Bridge(bridge, group) => self.bridges.handle_timer(cx, (bridge, group)),
+            Deadline::Expiry => cx.expire_history(),
+            Deadline::Work(_) => {
                 sessions.end_due_holds(cx);
                 sessions.advance_overdue_lines(cx);
                 self.publish_due_alarm();

@@ -14,10 +14,10 @@ use core::hash::{Hash, Hasher};
 
 use crate::api::{
     Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces, Output,
-    Parting, PeerId, Source, Timer, Violation,
+    Parting, PeerId, Source, Violation,
 };
 use crate::channel::accept::Accepted;
-use crate::context::{ConnEvent, Context};
+use crate::context::{ConnEvent, Context, Deadline, Work};
 use crate::history::wire::{HistoryFrame, start_of};
 use crate::wire::repair_frame::RepairFrame;
 
@@ -246,7 +246,9 @@ impl Peering {
             if link.is_some_and(Link::has_work) {
                 // None of the checked channels had anything to send, and others are left.
                 self.links.pending.insert(conn);
-                cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                cx.out
+                    .timers
+                    .arm(cx.now.mono, Deadline::Work(Work::Unfinished));
             }
         }
     }
@@ -309,7 +311,9 @@ impl Peering {
     /// Ends the wait for a reply on this connection, if there is one.
     fn end_handshake(&mut self, cx: &mut Context, conn: ConnId) -> Option<Dialed> {
         let dialed = self.dialed.take_if(|it| it.conn == conn)?;
-        cx.out.timers.disarm(dialed.deadline, Timer::Header(conn));
+        cx.out
+            .timers
+            .disarm(dialed.deadline, Deadline::Header(conn));
         Some(dialed)
     }
 

@@ -8,11 +8,11 @@ use alloc::vec::Vec;
 use crate::access::Denial;
 use crate::api::{
     CloseReason, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output,
-    Source, Timer, Violation,
+    Source, Violation,
 };
 use crate::channel::ENTRY_COST;
 use crate::channel::accept::NewMessage;
-use crate::context::{ConnEvent, Context};
+use crate::context::{ConnEvent, Context, Deadline};
 use crate::wire::header::Extensions;
 
 mod duplicate;
@@ -107,7 +107,7 @@ impl Sessions {
         nonces: Option<Nonces>,
     ) {
         let deadline = cx.now.mono + cx.config.header_timeout;
-        cx.out.timers.arm(deadline, Timer::Header(conn)); // H3.1
+        cx.out.timers.arm(deadline, Deadline::Header(conn)); // H3.1
         let state = Conn::AwaitHeader {
             deadline,
             source,
@@ -243,11 +243,13 @@ impl Sessions {
     fn remove(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
         match self.conns.remove(&conn)? {
             Conn::AwaitHeader { deadline, .. } => {
-                cx.out.timers.disarm(deadline, Timer::Header(conn))
+                cx.out.timers.disarm(deadline, Deadline::Header(conn))
             }
             Conn::AwaitCheck(_) => {}
             Conn::AwaitIncumbent(waiting) => {
-                cx.out.timers.disarm(waiting.deadline, Timer::Probe(conn));
+                cx.out
+                    .timers
+                    .disarm(waiting.deadline, Deadline::Probe(conn));
                 for incumbent in waiting.incumbents {
                     self.session_mut(incumbent)?.newcomer = None;
                 }

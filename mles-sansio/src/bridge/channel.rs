@@ -5,9 +5,9 @@ use core::time::Duration;
 
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
-use crate::api::{BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Seed, Timer, Violation};
+use crate::api::{BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Seed, Violation};
 use crate::client::{Client, ClientConfig, ClientOptions};
-use crate::context::Context;
+use crate::context::{Context, Deadline};
 
 #[derive(Clone, Debug)]
 pub(super) struct BridgedChannel {
@@ -83,7 +83,7 @@ impl BridgedChannel {
         let due = [client, self.close_at].into_iter().flatten().min();
         // A timer that is due early does no harm: it is armed again.
         if !matches!((self.timer_at, due), (Some(armed), Some(due)) if armed <= due) {
-            let timer = Timer::Bridge(bridge, group);
+            let timer = Deadline::Bridge(bridge, group);
             cx.out.timers.reset(&mut self.timer_at, due, timer);
         }
     }

@@ -3,9 +3,9 @@
 use super::channel::BridgedChannel;
 use super::{Bridges, Demand};
 use crate::api::limits::BATCH;
-use crate::api::{BridgeId, BridgeTrouble, BridgedChannelId, Closing, GroupId, Seed, Timer};
+use crate::api::{BridgeId, BridgeTrouble, BridgedChannelId, Closing, GroupId, Seed};
 use crate::channel::Channel;
-use crate::context::Context;
+use crate::context::{Context, Deadline, Work};
 
 impl Bridges {
     /// Opens and closes bridged channels as their use requires, within the limit on work per event
@@ -29,7 +29,9 @@ impl Bridges {
                 return;
             }
         }
-        cx.out.timers.arm(cx.now.mono, Timer::Relief);
+        cx.out
+            .timers
+            .arm(cx.now.mono, Deadline::Work(Work::Unfinished));
     }
 
     pub(super) fn recheck_channel(&mut self, cx: &mut Context, group: GroupId, demand: Demand) {
@@ -111,7 +113,7 @@ impl Bridges {
             return;
         };
         if let Some(at) = bridged.timer_at {
-            cx.out.timers.disarm(at, Timer::Bridge(key.0, key.1));
+            cx.out.timers.disarm(at, Deadline::Bridge(key.0, key.1));
         }
         if let Some((conn, _)) = bridged.conn {
             bridge.connections -= 1;

@@ -1,8 +1,9 @@
 use alloc::vec;
 
 use super::*;
-use crate::api::{Config, Output, Timer};
+use crate::api::{Config, Output};
 use crate::channel::accept::NewMessage;
+use crate::context::Deadline;
 use crate::wire::header;
 
 const CONN: ConnId = ConnId(1);
@@ -37,7 +38,7 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
     for frame in [&bob, &hello, &bob] {
         bridges.handle(&mut cx, CONN, ConnEvent::Frame(frame.clone()));
     }
-    assert_eq!(cx.wait(), Timer::Bridge(bridge, room));
+    assert_eq!(cx.wait(), Deadline::Bridge(bridge, room));
     bridges.handle_timer(&mut cx, (bridge, room));
     let mut messages = vec![];
     while let Some(Message { uid, frame, .. }) = bridges.next_message(&mut cx) {
@@ -73,7 +74,7 @@ fn a_queued_channel_dials_when_an_earlier_dial_times_out() {
     let timeout = cx.out.timers.next().unwrap().0;
     cx.now.mono = timeout;
     while cx.out.timers.next().unwrap().0 <= timeout {
-        if let Timer::Bridge(bridge, group) = cx.out.timers.due(timeout).unwrap() {
+        if let Deadline::Bridge(bridge, group) = cx.out.timers.due(timeout).unwrap() {
             bridges.handle_timer(&mut cx, (bridge, group));
         }
     }

@@ -2,8 +2,8 @@
 
 use core::time::Duration;
 
-use super::Context;
-use crate::api::{GroupId, Instant, Notice, Timer, micros};
+use super::{Context, Deadline};
+use crate::api::{GroupId, Instant, Notice, micros};
 
 impl Context {
     /// Deletes the channel that was unused longest, if its history has expired (L1.3), and arms the
@@ -26,7 +26,7 @@ impl Context {
                     return self
                         .out
                         .timers
-                        .reset(&mut self.expiry_at, Some(at), Timer::Expiry);
+                        .reset(&mut self.expiry_at, Some(at), Deadline::Expiry);
                 }
             } else if let Some(channel) = self.channels.forget(group) {
                 self.out.notice(Notice::Expired { channel });
@@ -60,7 +60,7 @@ impl Context {
         let at = self.now.mono + Duration::from_micros(wait);
         if self.expiry_at.is_none_or(|armed| armed > at) {
             let timers = &mut self.out.timers;
-            timers.reset(&mut self.expiry_at, Some(at), Timer::Expiry);
+            timers.reset(&mut self.expiry_at, Some(at), Deadline::Expiry);
         }
     }
 }

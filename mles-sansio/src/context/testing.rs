@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{Context, Sink};
-use crate::api::{Config, GroupId, NodeId, Output, Seed, Timer};
+use super::{Context, Deadline, Sink};
+use crate::api::{Config, GroupId, NodeId, Output, Seed};
 
 impl Context {
     /// The context of node 1, in which alice is a member of the channel `room`.
@@ -19,7 +19,7 @@ impl Context {
     }
 
     /// Lets time pass until the next timer is due.
-    pub(crate) fn wait(&mut self) -> Timer {
+    pub(crate) fn wait(&mut self) -> Deadline {
         self.now.mono = self.out.timers.next().unwrap().0;
         self.out.timers.due(self.now.mono).unwrap()
     }

@@ -5,40 +5,52 @@
 
 use alloc::collections::BTreeSet;
 
-use crate::api::{Instant, Timer};
+use super::Deadline;
+use crate::api::Instant;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Timers(BTreeSet<(Instant, Timer)>);
+pub(crate) struct Timers(BTreeSet<(Instant, Deadline)>);
 
 impl Timers {
-    pub(crate) fn arm(&mut self, at: Instant, timer: Timer) {
+    pub(crate) fn arm(&mut self, at: Instant, timer: Deadline) {
         self.0.insert((at, timer));
     }
 
-    pub(crate) fn disarm(&mut self, at: Instant, timer: Timer) {
+    pub(crate) fn disarm(&mut self, at: Instant, timer: Deadline) {
         self.0.remove(&(at, timer));
     }
 
     /// Moves a timer to another time, or disarms it. `armed` is where its owner keeps the time.
-    pub(crate) fn reset(&mut self, armed: &mut Option<Instant>, to: Option<Instant>, timer: Timer) {
+    pub(crate) fn reset(
+        &mut self,
+        armed: &mut Option<Instant>,
+        to: Option<Instant>,
+        timer: Deadline,
+    ) {
         if let Some(at) = core::mem::replace(armed, to) {
             self.disarm(at, timer);
         }
         self.0.extend(to.map(|at| (at, timer)));
     }
 
-    pub(crate) fn next(&self) -> Option<(Instant, Timer)> {
+    pub(crate) fn next(&self) -> Option<(Instant, Deadline)> {
         self.0.first().copied()
     }
 
-    /// Removes and returns the earliest timer that is due.
-    pub(crate) fn due(&mut self, now: Instant) -> Option<Timer> {
-        self.next().filter(|(at, _)| *at <= now)?;
-        self.0.pop_first().map(|(_, timer)| timer)
+    /// Removes and returns the earliest timer that is due. All work of one instant counts as one timer.
+    pub(crate) fn due(&mut self, now: Instant) -> Option<Deadline> {
+        let (at, deadline) = self.next().filter(|(at, _)| *at <= now)?;
+        self.0.pop_first();
+        while matches!(deadline, Deadline::Work(_))
+            && matches!(self.next(), Some((next, Deadline::Work(_))) if next == at)
+        {
+            self.0.pop_first();
+        }
+        Some(deadline)
     }
 
     #[cfg(any(test, debug_assertions))]
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Instant, Timer)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Instant, Deadline)> {
         self.0.iter()
     }
 }
@@ -47,6 +59,7 @@ impl Timers {
 mod tests {
     use super::*;
     use crate::api::ConnId;
+    use crate::context::Work;
 
     const fn at(micros: u64) -> Instant {
         Instant::from_micros(micros)
@@ -57,32 +70,36 @@ mod tests {
         let mut timers = Timers::default();
         let one = ConnId(1);
         let two = ConnId(2);
-        timers.arm(at(5), Timer::Expiry);
-        timers.arm(at(5), Timer::KeepAlive(one));
-        timers.arm(at(5), Timer::Header(two));
-        timers.arm(at(5), Timer::Header(one));
-        timers.arm(at(4), Timer::Relief);
-        timers.arm(at(6), Timer::Probe(one));
-        timers.arm(at(5), Timer::Replay(one));
-        assert_eq!(timers.next(), Some((at(4), Timer::Relief)));
+        timers.arm(at(5), Deadline::Expiry);
+        timers.arm(at(5), Deadline::KeepAlive(one));
+        timers.arm(at(5), Deadline::Header(two));
+        timers.arm(at(5), Deadline::Header(one));
+        timers.arm(at(4), Deadline::Work(Work::Unfinished));
+        timers.arm(at(4), Deadline::Work(Work::Silence));
+        timers.arm(at(6), Deadline::Probe(one));
+        timers.arm(at(5), Deadline::Replay(one));
+        assert_eq!(
+            timers.next(),
+            Some((at(4), Deadline::Work(Work::Unfinished)))
+        );
         assert_eq!(timers.due(at(3)), None);
         let due: alloc::vec::Vec<_> = core::iter::from_fn(|| timers.due(at(5))).collect();
         let expected = [
-            Timer::Relief,
-            Timer::Header(one),
-            Timer::Header(two),
-            Timer::KeepAlive(one),
-            Timer::Replay(one),
-            Timer::Expiry,
+            Deadline::Work(Work::Unfinished),
+            Deadline::Header(one),
+            Deadline::Header(two),
+            Deadline::KeepAlive(one),
+            Deadline::Replay(one),
+            Deadline::Expiry,
         ];
         assert_eq!(due, expected);
-        assert_eq!(timers.next(), Some((at(6), Timer::Probe(one))));
+        assert_eq!(timers.next(), Some((at(6), Deadline::Probe(one))));
     }
 
     #[test]
     fn a_timer_is_armed_once_and_disarmed_by_its_time() {
         let mut timers = Timers::default();
-        let timer = Timer::Probe(ConnId(1));
+        let timer = Deadline::Probe(ConnId(1));
         timers.arm(at(1), timer);
         timers.arm(at(1), timer);
         timers.disarm(at(2), timer);

@@ -4,9 +4,10 @@ use alloc::string::String;
 use core::time::Duration;
 
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
-use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record, Timer};
+use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record};
 use crate::channel::channels::Eviction;
 use crate::channel::{Arrival, Noticed};
+use crate::context::{Deadline, Work};
 use crate::history::Output;
 use crate::history::calendar::is_ahead;
 use crate::node::Node;
@@ -220,6 +221,9 @@ impl Node {
                 },
             }
         }
-        self.cx.out.timers.arm(now.mono, Timer::Relief);
+        self.cx
+            .out
+            .timers
+            .arm(now.mono, Deadline::Work(Work::Unfinished));
     }
 }

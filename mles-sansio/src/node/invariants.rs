@@ -22,10 +22,10 @@ use core::hash::Hash;
 
 use siphasher::sip128::{Hasher128, SipHasher24};
 
-#[cfg(debug_assertions)]
-use crate::api::Timer;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Now};
+#[cfg(debug_assertions)]
+use crate::context::Deadline;
 use crate::node::Node;
 
 impl Node {
@@ -85,7 +85,9 @@ impl Node {
             + self.bridges.check()
             + usize::from(self.cx.expiry_at.is_some());
         let timers = self.cx.out.timers.iter();
-        let armed = timers.filter(|(_, timer)| *timer != Timer::Relief).count();
+        let armed = timers
+            .filter(|(_, timer)| !matches!(timer, Deadline::Work(_)))
+            .count();
         assert_eq!(armed, needed, "invariant 4");
     }
 }

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{DialFault, Instant, Notice, Output, PeerId, PeeringConfig, Seed, Timer, Trouble};
-use crate::context::Sink;
+use crate::api::{DialFault, Instant, Notice, Output, PeerId, PeeringConfig, Seed, Trouble};
+use crate::context::{Deadline, Sink};
 
 /// Looks for an upstream, and for other trees to merge with.
 #[derive(Clone, Debug, Default)]
@@ -85,7 +85,7 @@ impl Dialer {
     fn schedule_dial(&mut self, cx: &mut Situation, wait: Duration) {
         match self.state {
             State::Dialing { .. } | State::Handshaking => return,
-            State::Waiting(at) => cx.out.timers.disarm(at, Timer::Dial),
+            State::Waiting(at) => cx.out.timers.disarm(at, Deadline::Dial),
             State::Idle => {}
         }
         self.state = State::Idle;
@@ -94,7 +94,7 @@ impl Dialer {
         let allowed = peers.filter_map(|peer| self.dial_allowed_at(cx, *peer));
         if let Some(first) = allowed.min().filter(|_| !cx.paused) {
             let at = (cx.now + wait).max(first);
-            cx.out.timers.arm(at, Timer::Dial);
+            cx.out.timers.arm(at, Deadline::Dial);
             self.state = State::Waiting(at);
         }
     }
@@ -212,7 +212,7 @@ impl Dialer {
     /// A probe found another tree: dials the same peer again, for a link (G1.2).
     pub(super) fn dial_other_tree(&mut self, cx: &mut Situation, peer: PeerId) {
         match self.state {
-            State::Waiting(at) => cx.out.timers.disarm(at, Timer::Dial),
+            State::Waiting(at) => cx.out.timers.disarm(at, Deadline::Dial),
             State::Idle => {}
             State::Dialing { .. } | State::Handshaking => return,
         }

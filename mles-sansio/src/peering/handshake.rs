@@ -8,9 +8,9 @@ use super::links::ext::parts::OutgoingParts;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
 use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
-    Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Timer, Trouble, Violation,
+    Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Trouble, Violation,
 };
-use crate::context::Context;
+use crate::context::{Context, Deadline};
 use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
 use crate::wire::link_frame::{self, Handshake, LinkFrame};
@@ -145,7 +145,7 @@ impl Peering {
             return cx.out.close(conn, Closing::Unneeded);
         };
         let deadline = cx.now.mono + cx.config.peering.handshake_timeout;
-        cx.out.timers.arm(deadline, Timer::Header(conn)); // O1.8
+        cx.out.timers.arm(deadline, Deadline::Header(conn)); // O1.8
         let probe = probe && self.links.has_upstream();
         self.dialed = Some(Dialed {
             conn,
@@ -220,7 +220,7 @@ impl Peering {
     ) {
         let upstream = peer.is_some();
         let wake = cx.now.mono + cx.config.peering.ping_interval;
-        cx.out.timers.arm(wake, Timer::KeepAlive(conn));
+        cx.out.timers.arm(wake, Deadline::KeepAlive(conn));
         cx.peer_lead = cx.peer_lead.max(handshake.ts.saturating_sub(cx.now.unix));
         let shares_history = offers_history(cx) && has_history(frame);
         *cx.links_report_losses.get_or_insert(true) &= shares_history;

@@ -1,8 +1,8 @@
 //! Keep-alive of links (spec: U1.6, R1.6).
 
 use super::Peering;
-use crate::api::{Closing, ConnId, Output, Timer, Violation};
-use crate::context::Context;
+use crate::api::{Closing, ConnId, Output, Violation};
+use crate::context::{Context, Deadline};
 
 impl Peering {
     /// Pings the upstream at once: its path may be outdated because it is dead (R1.6).
@@ -16,10 +16,10 @@ impl Peering {
         let due = cx.now.mono + cx.config.peering.ping_interval;
         cx.out
             .timers
-            .disarm(link.keep_alive_at, Timer::KeepAlive(conn));
+            .disarm(link.keep_alive_at, Deadline::KeepAlive(conn));
         link.suspected_at = Some(cx.now.mono);
         link.keep_alive_at = due;
-        cx.out.timers.arm(due, Timer::KeepAlive(conn));
+        cx.out.timers.arm(due, Deadline::KeepAlive(conn));
         cx.out.emit(Output::Ping { conn });
     }
 
@@ -49,7 +49,7 @@ impl Peering {
         link.keep_alive_at = cx.now.mono + interval;
         cx.out
             .timers
-            .arm(link.keep_alive_at, Timer::KeepAlive(conn));
+            .arm(link.keep_alive_at, Deadline::KeepAlive(conn));
         cx.out.emit(Output::Ping { conn });
         self.links.check_fetch_deadline(cx, conn);
     }

@@ -140,8 +140,8 @@ impl Links {
             conn.hash(state);
             channels.keys().for_each(|group| group.hash(state));
         }
-        for (at, group) in self.rechecks.iter() {
-            (at.micros_since(now), group).hash(state);
+        for (at, recheck) in self.rechecks.iter() {
+            (at.micros_since(now), recheck).hash(state);
         }
     }
 

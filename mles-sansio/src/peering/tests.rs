@@ -2,6 +2,7 @@ use alloc::vec;
 
 use super::*;
 use crate::channel::accept::NewMessage;
+use crate::context::Deadline;
 
 const LINK: ConnId = ConnId(1);
 const NONCES: Nonces = Nonces {
@@ -86,7 +87,7 @@ fn answered() -> (End, End) {
     let (mut lower, mut upper) = (End::new(1), End::new(2));
     let End { peering, cx, .. } = &mut lower;
     peering.set_peers(cx, vec![PeerId(1)]);
-    assert_eq!(cx.wait(), Timer::Dial);
+    assert_eq!(cx.wait(), Deadline::Dial);
     peering.dial_next_peer(cx);
     peering.start_handshake(cx, LINK, PeerId(1), NONCES, Source(2));
     let End { peering, cx, .. } = &mut upper;
@@ -169,7 +170,7 @@ fn a_dial_is_no_probe_if_the_upstream_is_lost_meanwhile() {
         let mut end = linked().0;
         let End { peering, cx, .. } = &mut end;
         peering.set_peers(cx, vec![PeerId(1), PeerId(2)]);
-        assert_eq!(cx.wait(), Timer::Dial);
+        assert_eq!(cx.wait(), Deadline::Dial);
         peering.dial_next_peer(cx);
         if is_lost {
             peering.handle(cx, LINK, ConnEvent::Closed(Ending::Lost));

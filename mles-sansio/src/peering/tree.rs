@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use super::links::link::{Control, LinkEnd};
 use super::{Effect, PATH_MAX, Peering};
-use crate::api::{Closing, ConnId, NodeId, Notice, Parting, Timer, Violation};
-use crate::context::Context;
+use crate::api::{Closing, ConnId, NodeId, Notice, Parting, Violation};
+use crate::context::{Context, Deadline};
 
 impl Peering {
     /// Whether a tree with this root is this node's own, or remains apart from it.
@@ -60,7 +60,7 @@ impl Peering {
     pub(super) fn turn_link(&mut self, cx: &mut Context, conn: ConnId) {
         self.links.remove_channels(cx, conn); // G1.8
         let by = cx.now.mono + cx.config.peering.turn_timeout;
-        cx.out.timers.arm(by, Timer::Turn(conn)); // G1.7
+        cx.out.timers.arm(by, Deadline::Turn(conn)); // G1.7
         if let Some(link) = self.links.by_conn.get_mut(&conn) {
             link.turn_deadline = Some(by);
             link.dialed_peer = None;
@@ -80,7 +80,7 @@ impl Peering {
         if self.links.upstream == Some(conn) {
             self.close_for_violation(cx, conn, Violation::LinkFrame);
         } else if let Some(by) = link.turn_deadline.take() {
-            cx.out.timers.disarm(by, Timer::Turn(conn));
+            cx.out.timers.disarm(by, Deadline::Turn(conn));
             self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
         } else if root.is_backbone() {
             self.close(cx, conn, Closing::Unneeded); // G2.3
@@ -153,9 +153,9 @@ impl Peering {
         }
         cx.out
             .timers
-            .disarm(link.keep_alive_at, Timer::KeepAlive(conn));
+            .disarm(link.keep_alive_at, Deadline::KeepAlive(conn));
         if let Some(by) = link.turn_deadline {
-            cx.out.timers.disarm(by, Timer::Turn(conn));
+            cx.out.timers.disarm(by, Deadline::Turn(conn));
         }
         self.links.pending.remove(&conn);
         let upstream = self.links.upstream == Some(conn);

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use super::ext::device::Device;
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
 use crate::access::Denial;
-use crate::api::{Closing, ConnId, GroupId, Output, Timer, Violation};
-use crate::context::Context;
+use crate::api::{Closing, ConnId, GroupId, Output, Violation};
+use crate::context::{Context, Deadline};
 
 /// Limit on the sessions of one uid on a channel (Y1.5).
 const DEVICES_MAX: usize = 9;
@@ -38,7 +38,7 @@ impl Sessions {
             cx.out.emit(Output::Ping { conn: incumbent }); // Y1.3
         }
         let deadline = cx.now.mono + cx.config.probe_timeout;
-        cx.out.timers.arm(deadline, Timer::Probe(conn));
+        cx.out.timers.arm(deadline, Deadline::Probe(conn));
         let state = AwaitIncumbent {
             joiner,
             incumbents,
@@ -150,7 +150,7 @@ impl Sessions {
         let Conn::AwaitIncumbent(waiting) = self.conns.remove(&newcomer)? else {
             panic!("a newcomer waits until it is removed");
         };
-        let timer = Timer::Probe(newcomer);
+        let timer = Deadline::Probe(newcomer);
         cx.out.timers.disarm(waiting.deadline, timer);
         if cx.shutting_down {
             cx.out.close(newcomer, Closing::Restarting);

@@ -6,6 +6,8 @@ use core::hash::{Hash, Hasher};
 use super::ext::catch_up::Stage;
 use super::{Conn, DeliveryState, Sessions};
 use crate::api::Instant;
+#[cfg(debug_assertions)]
+use crate::context::{Deadline, Work};
 
 impl Sessions {
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
@@ -109,7 +111,8 @@ impl Sessions {
         assert_eq!(held, self.held.len(), "invariant 15");
         if let Some(&(first, _)) = self.held.first() {
             let mut armed = cx.out.timers.iter();
-            let has_timer = armed.any(|&(at, it)| it == crate::Timer::Relief && at <= first);
+            let has_timer =
+                armed.any(|&(at, it)| it == Deadline::Work(Work::SendRate) && at <= first);
             assert!(has_timer, "invariant 15: timer");
         }
         assert_eq!(sessions, cx.out.stats.sessions, "invariant 1: sessions");

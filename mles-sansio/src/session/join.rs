@@ -5,11 +5,9 @@ use alloc::boxed::Box;
 use super::{
     Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Permit, Session, Sessions, Usage,
 };
-use crate::api::{
-    ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Timer, Violation,
-};
+use crate::api::{ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Violation};
 use crate::channel::Channel;
-use crate::context::Context;
+use crate::context::{Awaited, Context, Deadline};
 use crate::wire::header::Extensions;
 use crate::wire::{auth, header, push};
 
@@ -33,7 +31,7 @@ impl Session {
         permit: Option<Box<Permit>>,
     ) -> Self {
         let keep_alive_at = cx.now.mono + cx.config.ping_interval;
-        cx.out.timers.arm(keep_alive_at, Timer::KeepAlive(conn)); // K1.1
+        cx.out.timers.arm(keep_alive_at, Deadline::KeepAlive(conn)); // K1.1
         Self {
             group,
             uid,
@@ -157,7 +155,9 @@ impl Sessions {
         }
         if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;
-            cx.out.timers.arm(deadline, Timer::History(conn)); // W1.1
+            cx.out
+                .timers
+                .arm(deadline, Deadline::History(conn, Awaited::Upstream)); // W1.1
             session.delivery = DeliveryState::AwaitHistory(Box::new(HistoryWait {
                 deadline,
                 seq_at_join,
@@ -192,7 +192,7 @@ impl Sessions {
         session.end_hold(conn, &mut self.held);
         cx.out
             .timers
-            .disarm(session.keep_alive_at, Timer::KeepAlive(conn));
+            .disarm(session.keep_alive_at, Deadline::KeepAlive(conn));
         cx.out.stats.sessions -= 1;
         cx.out.stats.lagging -= u64::from(session.is_lagging());
         if session.feed.is_some() {

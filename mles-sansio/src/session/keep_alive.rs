@@ -1,8 +1,8 @@
 //! Keep-alive pings (spec: K1).
 
 use super::{Effect, Sessions};
-use crate::api::{ConnId, Output, Timer, Violation};
-use crate::context::Context;
+use crate::api::{ConnId, Output, Violation};
+use crate::context::{Context, Deadline};
 
 impl Sessions {
     /// Pings a session after each silent interval. Closes it when the fourth ping in a row would be
@@ -25,7 +25,7 @@ impl Sessions {
             cx.out.emit(Output::Ping { conn });
         }
         session.keep_alive_at = due;
-        cx.out.timers.arm(due, Timer::KeepAlive(conn));
+        cx.out.timers.arm(due, Deadline::KeepAlive(conn));
         None
     }
 }

@@ -8,9 +8,9 @@ use super::ext::plan::{Outlook, Plan};
 use super::ext::watch;
 use super::{Conn, DeliveryState, Session, Sessions};
 use crate::api::limits::REPLAY_BATCH;
-use crate::api::{ConnId, Frame, GroupId, Output, Record, Timer};
+use crate::api::{ConnId, Frame, GroupId, Output, Record};
 use crate::channel::Form;
-use crate::context::Context;
+use crate::context::{Awaited, Context, Deadline, Work};
 use crate::wire::device;
 use crate::wire::header::Extensions;
 
@@ -20,7 +20,9 @@ impl Sessions {
         if let Some(session) = self.session_mut(conn)
             && let DeliveryState::AwaitHistory(wait) = &mut session.delivery
         {
-            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
+            cx.out
+                .timers
+                .disarm(wait.deadline, Deadline::History(conn, Awaited::Upstream));
             let (seq_at_join, extensions) = (wait.seq_at_join, take(&mut wait.extensions));
             self.start_replay(cx, conn, seq_at_join, extensions);
         }
@@ -109,7 +111,7 @@ impl Sessions {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);
-                cx.out.timers.arm(deadline, Timer::Replay(conn)); // L3.7
+                cx.out.timers.arm(deadline, Deadline::Replay(conn)); // L3.7
                 cx.out.emit(Output::Replay { conn, frames }); // J2.1
                 DeliveryState::Replaying { id, deadline }
             }
@@ -142,7 +144,10 @@ impl Sessions {
                 continue;
             };
             if self.has_replayed_enough() {
-                return cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                return cx
+                    .out
+                    .timers
+                    .arm(cx.now.mono, Deadline::Work(Work::Unfinished));
             }
             self.end_wait(cx, conn);
         }
@@ -178,7 +183,9 @@ impl Session {
     /// Ends the wait for history, without a replay.
     pub(super) fn stop_waiting(&mut self, cx: &mut Context, conn: ConnId) {
         if let DeliveryState::AwaitHistory(wait) = &self.delivery {
-            cx.out.timers.disarm(wait.deadline, Timer::History(conn));
+            cx.out
+                .timers
+                .disarm(wait.deadline, Deadline::History(conn, Awaited::Upstream));
             cx.channels.update(self.group, |it| it.waiting.stop(conn));
             self.delivery = DeliveryState::Live;
         }
@@ -187,7 +194,7 @@ impl Session {
     /// Ends the replay, completed or not (L3.7).
     pub(super) fn end_replay(&mut self, cx: &mut Context, conn: ConnId) {
         if let DeliveryState::Replaying { id, deadline } = self.delivery {
-            cx.out.timers.disarm(deadline, Timer::Replay(conn));
+            cx.out.timers.disarm(deadline, Deadline::Replay(conn));
             cx.channels
                 .update(self.group, |it| it.history.end_replay(id));
             self.delivery = DeliveryState::Live;

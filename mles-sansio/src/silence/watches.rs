@@ -11,8 +11,8 @@ use core::time::Duration;
 use super::{Expectations, Input, Output, WATCHES_MAX, Watch, text};
 use crate::access::Channels;
 use crate::api::limits::{BATCH, NUMBER_MAX};
-use crate::api::{self, Frame, GroupId, Instant, Name, Timer};
-use crate::context::Context;
+use crate::api::{self, Frame, GroupId, Instant, Name};
+use crate::context::{Context, Deadline, Work};
 use crate::feed::Scope;
 
 /// A message that was sent while the server was stopped is lost, so after a start, a sender gets its
@@ -292,7 +292,7 @@ impl Watches {
         let next = self.queue.first().map(|(at, _)| self.next_message.max(*at));
         if let Some(at) = next.filter(|at| self.armed.is_none_or(|armed| *at < armed)) {
             self.armed = Some(at);
-            cx.out.timers.arm(at, Timer::Relief);
+            cx.out.timers.arm(at, Deadline::Work(Work::Silence));
         }
     }
 

@@ -1,6 +1,7 @@
 use alloc::vec;
 
 use super::*;
+use crate::context::Deadline;
 
 const A: PeerId = PeerId(1);
 const B: PeerId = PeerId(2);
@@ -29,7 +30,7 @@ fn with_dialer(test: impl FnOnce(&mut Dialer, &mut Situation)) {
 fn expect_dial(dialer: &mut Dialer, cx: &mut Situation, peer: PeerId) -> u128 {
     let before = cx.now;
     cx.now = cx.out.timers.next().unwrap().0;
-    assert_eq!(cx.out.timers.due(cx.now), Some(Timer::Dial));
+    assert_eq!(cx.out.timers.due(cx.now), Some(Deadline::Dial));
     dialer.dial_next_peer(cx);
     assert_eq!(cx.out.take(), [Output::Dial { peer }]);
     cx.now.since(before).as_millis()
@@ -73,7 +74,7 @@ fn with_an_upstream_other_peers_are_only_probed() {
 fn a_scheduled_probe_waits_for_the_answer_to_a_turn() {
     with_dialer(|dialer, cx| {
         (cx.has_upstream, cx.paused) = (true, true);
-        assert_eq!(cx.out.timers.due(cx.now), Some(Timer::Dial));
+        assert_eq!(cx.out.timers.due(cx.now), Some(Deadline::Dial));
         dialer.dial_next_peer(cx);
         assert_eq!(cx.out.take(), []);
         cx.paused = false;

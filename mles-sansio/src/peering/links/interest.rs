@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::channel_sync::SyncState;
+use super::recheck::Recheck;
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
 use crate::api::{GroupId, Instant};
@@ -36,7 +37,7 @@ impl Links {
         let until = cx.now.mono + linger;
         cx.channels
             .update(group, |channel| channel.wanted_until = Some(until));
-        self.rechecks.add(until, group);
+        self.rechecks.add(until, Recheck::Channel(group));
     }
 
     /// A channel that is joined only because it has history is left when that history is evicted
@@ -45,7 +46,7 @@ impl Links {
         let channel = cx.channels.get(group);
         let is_empty = channel.is_some_and(|it| it.history.is_empty() && !it.links.is_empty());
         if is_empty && (!self.prefixes.is_empty() || cx.local_retention(group).is_some()) {
-            self.rechecks.add(cx.now.mono, group);
+            self.rechecks.add(cx.now.mono, Recheck::Channel(group));
         }
     }
 
@@ -95,22 +96,21 @@ impl Links {
         }
         let next = due_times.into_iter().filter(|at| *at > cx.now.mono).min();
         if let Some(at) = next {
-            self.rechecks.add(at, group);
+            self.rechecks.add(at, Recheck::Channel(group));
         }
     }
 
     pub(crate) fn recheck_due_channels(&mut self, cx: &mut Context) {
         self.recheck_armed = None;
         for _ in 0..BATCH {
-            let Some(group) = self.rechecks.take_due(cx.now.mono) else {
-                break;
-            };
-            if group == super::ext::repair::ROUNDS {
-                self.continue_repairs(cx);
-                continue;
+            match self.rechecks.take_due(cx.now.mono) {
+                Some(Recheck::Channel(group)) => {
+                    self.recheck(cx, group);
+                    self.schedule_recheck(cx, group);
+                }
+                Some(Recheck::RepairRound) => self.continue_repairs(cx),
+                None => break,
             }
-            self.recheck(cx, group);
-            self.schedule_recheck(cx, group);
         }
     }
 

@@ -2,11 +2,12 @@
 
 use super::channel_sync::{ChannelSync, SyncState};
 use super::link::{Control, JoinScan};
+use super::recheck::Recheck;
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Timer, Violation};
+use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Violation};
 use crate::channel::Channel;
-use crate::context::Context;
+use crate::context::{Context, Deadline, Work};
 
 /// The channel, `have` and `start` of a join or of its reply.
 type Join<'a> = (&'a Name, &'a [(NodeId, u64)], Option<u64>);
@@ -110,7 +111,7 @@ impl Links {
             if core::mem::take(done) {
                 *due = deadline;
             }
-            self.rechecks.add(*due, group); // S3.2
+            self.rechecks.add(*due, Recheck::Channel(group)); // S3.2
         }
         add_link(cx, conn, group);
         sync.peer_start = start;
@@ -198,7 +199,7 @@ impl Links {
             cx.out.stats.link_refusals += 1;
             self.note_refusal(name);
             self.offer_on(cx, conn, name);
-            self.rechecks.add(retry, group);
+            self.rechecks.add(retry, Recheck::Channel(group));
             self.channel_synced(cx, group);
         }
         Ok(())
@@ -236,7 +237,9 @@ impl Links {
         self.repeat_repair(cx, conn);
         if !channels.is_empty() {
             self.stale_channels.push((conn, channels));
-            cx.out.timers.arm(cx.now.mono, Timer::Relief);
+            cx.out
+                .timers
+                .arm(cx.now.mono, Deadline::Work(Work::Unfinished));
         }
     }
 
@@ -262,7 +265,10 @@ impl Links {
             }
             left -= 1;
             if left == 0 {
-                return cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                return cx
+                    .out
+                    .timers
+                    .arm(cx.now.mono, Deadline::Work(Work::Unfinished));
             }
         }
     }

@@ -7,10 +7,11 @@ use super::Links;
 use super::channel_sync::SyncState;
 use super::ext::history::lost_frame;
 use super::link::{Control, JoinScan};
+use super::recheck::Recheck;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record, Timer};
+use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record};
 use crate::channel::{Channel, DateCorrection, Mark, Noticed};
-use crate::context::Context;
+use crate::context::{Context, Deadline};
 use crate::history::wire::with_start;
 use crate::wire::link_frame::{Label, LinkFrame};
 
@@ -26,7 +27,7 @@ impl Links {
         let first = self.rechecks.first();
         if first != self.recheck_armed {
             let timers = &mut cx.out.timers;
-            timers.reset(&mut self.recheck_armed, first, Timer::Review);
+            timers.reset(&mut self.recheck_armed, first, Deadline::Recheck);
         }
     }
 
@@ -253,7 +254,7 @@ impl Links {
         }
         if ahead {
             let later = cx.now.mono + cx.config.peering.backoff_max;
-            self.rechecks.add(later, group);
+            self.rechecks.add(later, Recheck::Channel(group));
         }
         match &mut sync.state {
             SyncState::Serving { done, due, .. } => {

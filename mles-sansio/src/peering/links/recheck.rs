@@ -5,34 +5,41 @@ use alloc::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{GroupId, Instant};
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Recheck {
+    Channel(GroupId),
+    /// A round of repair may be due (V9.3).
+    RepairRound,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecheckQueue {
-    by_time: BTreeSet<(Instant, GroupId)>,
-    by_channel: BTreeMap<GroupId, Instant>,
+    by_time: BTreeSet<(Instant, Recheck)>,
+    times: BTreeMap<Recheck, Instant>,
 }
 
 impl RecheckQueue {
     /// Schedules a recheck, unless an earlier one is scheduled.
-    pub(crate) fn add(&mut self, at: Instant, group: GroupId) {
-        let known = self.by_channel.entry(group).or_insert(at);
-        self.by_time.remove(&(*known, group));
+    pub(crate) fn add(&mut self, at: Instant, recheck: Recheck) {
+        let known = self.times.entry(recheck).or_insert(at);
+        self.by_time.remove(&(*known, recheck));
         *known = at.min(*known);
-        self.by_time.insert((*known, group));
+        self.by_time.insert((*known, recheck));
     }
 
-    /// Removes and returns a channel whose recheck is due.
-    pub(crate) fn take_due(&mut self, now: Instant) -> Option<GroupId> {
+    /// Removes and returns a recheck that is due.
+    pub(crate) fn take_due(&mut self, now: Instant) -> Option<Recheck> {
         self.first().filter(|at| *at <= now)?;
-        let (_, group) = self.by_time.pop_first()?;
-        self.by_channel.remove(&group);
-        Some(group)
+        let (_, recheck) = self.by_time.pop_first()?;
+        self.times.remove(&recheck);
+        Some(recheck)
     }
 
     pub(crate) fn first(&self) -> Option<Instant> {
         self.by_time.first().map(|(at, _)| *at)
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Instant, GroupId)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(Instant, Recheck)> {
         self.by_time.iter()
     }
 }

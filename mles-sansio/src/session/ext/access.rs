@@ -9,8 +9,8 @@ use super::introspection::KeyWatch;
 use crate::Arc;
 use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
-use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output, Timer};
-use crate::context::Context;
+use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output};
+use crate::context::{Context, Deadline, Work};
 use crate::control::buckets::Terms;
 use crate::session::{Conn, Effect, Joiner, Session, Sessions};
 use crate::wire::auth::Auth;
@@ -77,11 +77,13 @@ impl Sessions {
             let ahead = self.access.busy_until.since(cx.now.mono);
             if ahead > BURST {
                 let at = cx.now.mono + (ahead - BURST / 2);
-                cx.out.timers.arm(at, Timer::Relief); // A4.5
+                cx.out.timers.arm(at, Deadline::Work(Work::HeaderCheck)); // A4.5
                 return None;
             }
             if self.access.checks >= BATCH || self.has_replayed_enough() {
-                cx.out.timers.arm(cx.now.mono, Timer::Relief);
+                cx.out
+                    .timers
+                    .arm(cx.now.mono, Deadline::Work(Work::HeaderCheck));
                 return None;
             }
             self.access.checks += 1;

@@ -10,8 +10,8 @@ use core::time::Duration;
 
 use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
-use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output, Timer};
-use crate::context::Context;
+use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output};
+use crate::context::{Awaited, Context, Deadline};
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
 use crate::session::{DeliveryState, Session, Sessions};
 use budget::{Account, Budget, SMALL_BATCH};
@@ -142,11 +142,6 @@ impl Sessions {
             catch_up.add_window_payloads(channel, &mut fetched);
         }
         self.send_batch(cx, conn, fetched, &losses.clone());
-    }
-
-    pub(crate) fn is_catching_up(&self, conn: ConnId) -> bool {
-        self.session(conn).and_then(Session::catch_up).is_some()
-            || self.catch_ups.orphans.contains_key(&conn)
     }
 
     /// The archive has not answered in time. No session waits for it any longer.
@@ -305,7 +300,7 @@ impl Sessions {
         if let Some(account) = self.set_stage(conn, catch_up, Stage::Sending { deadline, bytes }) {
             self.catch_ups.budget.charge(account, bytes);
         }
-        cx.out.timers.arm(deadline, Timer::Replay(conn)); // V4.3
+        cx.out.timers.arm(deadline, Deadline::Replay(conn)); // V4.3
         let frames = frames.into();
         cx.out.emit(Output::Replay { conn, frames });
     }
@@ -376,13 +371,17 @@ impl CatchUps {
             self.release(cx, conn, session).map(|it| it.stage)
         {
             self.orphans.insert(conn, deadline);
-            cx.out.timers.arm(deadline, Timer::History(conn));
+            cx.out
+                .timers
+                .arm(deadline, Deadline::History(conn, Awaited::Archive));
         }
     }
 
     fn forget_orphan(&mut self, cx: &mut Context, conn: ConnId) {
         if let Some(deadline) = self.orphans.remove(&conn) {
-            cx.out.timers.disarm(deadline, Timer::History(conn));
+            cx.out
+                .timers
+                .disarm(deadline, Deadline::History(conn, Awaited::Archive));
         }
     }
 
@@ -406,17 +405,22 @@ impl CatchUps {
         };
         match catch_up.stage {
             Stage::Queued => self.queue.forget(conn),
-            Stage::Postponed { until } => cx.out.timers.disarm(until, Timer::History(conn)),
+            Stage::Postponed { until } => cx
+                .out
+                .timers
+                .disarm(until, Deadline::History(conn, Awaited::Archive)),
             Stage::Fetching {
                 deadline, bytes, ..
             } => {
                 self.free(session, bytes);
                 self.fetches -= 1;
-                cx.out.timers.disarm(deadline, Timer::History(conn));
+                cx.out
+                    .timers
+                    .disarm(deadline, Deadline::History(conn, Awaited::Archive));
             }
             Stage::Sending { deadline, bytes } => {
                 self.free(session, bytes);
-                cx.out.timers.disarm(deadline, Timer::Replay(conn));
+                cx.out.timers.disarm(deadline, Deadline::Replay(conn));
             }
         }
         Some(catch_up)

@@ -6,9 +6,9 @@ use super::feed::Feed;
 use super::feed_catch_up::FeedProgress;
 use super::feed_position::{confirmed, locate};
 use super::plan::{Outlook, Plan};
-use crate::api::{ConnId, Frame, LagCause, Output, Record, Timer};
+use crate::api::{ConnId, Frame, LagCause, Output, Record};
 use crate::channel::Channel;
-use crate::context::Context;
+use crate::context::{Context, Deadline};
 use crate::feed::{self, Cursor, NamesState, REPLAY_MAX, Start};
 use crate::session::{DeliveryState, Sessions};
 use crate::wire::header::Extensions;
@@ -245,7 +245,7 @@ impl Sessions {
         let bytes = frames.iter().map(|frame| frame.payload.len() as u64).sum();
         if !frames.is_empty() {
             session.delivery = DeliveryState::Replaying { id: 0, deadline };
-            cx.out.timers.arm(deadline, Timer::Replay(conn));
+            cx.out.timers.arm(deadline, Deadline::Replay(conn));
             let frames = frames.into();
             cx.out.emit(Output::Replay { conn, frames }); // Z2.1
         }

@@ -8,9 +8,9 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::api::{ConnId, EntryId, Frame, GroupId, Instant, Output, Record, Timer};
+use crate::api::{ConnId, EntryId, Frame, GroupId, Instant, Output, Record};
 use crate::channel::ENTRY_COST;
-use crate::context::Context;
+use crate::context::{Context, Deadline, Work};
 use crate::history::{self, Fetch, Fetched, Loss, Progress, Purpose, Retention};
 use crate::session::{Session, Sessions};
 use crate::wire::{envelope, replay};
@@ -200,7 +200,7 @@ impl Sessions {
         for (group, deadline) in Vec::from_iter(deadlines) {
             match deadline <= cx.now.mono {
                 true => self.advance_line(cx, group),
-                false => cx.out.timers.arm(deadline, Timer::Relief),
+                false => cx.out.timers.arm(deadline, Deadline::Work(Work::LiveStub)),
             }
         }
     }
@@ -260,7 +260,7 @@ impl Sessions {
 
 /// Asks for the stubs of a message and its successors. The archive commits before it answers.
 fn ask_archive(cx: &mut Context, group: GroupId, record: &Record, deadline: Instant) {
-    cx.out.timers.arm(deadline, Timer::Relief);
+    cx.out.timers.arm(deadline, Deadline::Work(Work::LiveStub));
     let Some(channel) = cx.channels.get(group).map(|channel| channel.name.clone()) else {
         return;
     };

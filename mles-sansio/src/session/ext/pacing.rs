@@ -9,8 +9,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, Instant, Output, Timer};
-use crate::context::Context;
+use crate::api::{ConnId, Instant, Output};
+use crate::context::{Context, Deadline, Work};
 use crate::control::buckets::{Account, Terms};
 use crate::control::{self, Pace};
 use crate::session::{Session, Sessions};
@@ -95,7 +95,7 @@ impl Session {
         };
         pacing.held_until = Some(until);
         if held.first().is_none_or(|(first, _)| until < *first) {
-            cx.out.timers.arm(until, Timer::Relief);
+            cx.out.timers.arm(until, Deadline::Work(Work::SendRate));
         }
         held.insert((until, conn)); // A8.2
         let (account, source) = (&pacing.account, self.usage.source);
@@ -137,7 +137,7 @@ impl Sessions {
             set_pace(cx, conn, Pace::OneMessage);
         }
         if let Some(&(at, _)) = self.held.first() {
-            cx.out.timers.arm(at, Timer::Relief);
+            cx.out.timers.arm(at, Deadline::Work(Work::SendRate));
         }
     }
 

@@ -15,6 +15,7 @@ use crate::feed::NamesState;
 use crate::history::Retention;
 use crate::peering::links::channel_sync::SyncState;
 use crate::peering::links::outgoing::Batch;
+use crate::peering::links::recheck::Recheck;
 use crate::peering::links::{Effect, Links};
 use crate::wire::prefix_frame::{PrefixFrame, Prefixes};
 
@@ -252,7 +253,7 @@ impl Links {
         let until = cx.now.mono + cx.config.peering.linger;
         cx.channels
             .update(group, |it| it.wanted_until = Some(until));
-        self.rechecks.add(until, group);
+        self.rechecks.add(until, Recheck::Channel(group));
         let sync = self.upstream_link().and_then(|it| it.channels.get(&group));
         if sync.is_some_and(|it| matches!(it.state, SyncState::Refused { .. })) {
             self.note_refusal(name);

@@ -12,6 +12,7 @@ use crate::history::repair::Query;
 use crate::history::{Fetch, FetchId, Fetched, Merge, Output, Purpose, RepairStatus, Retention};
 use crate::peering::links::channel_sync::{ChannelSync, Source, SyncState};
 use crate::peering::links::outgoing::Batch;
+use crate::peering::links::recheck::Recheck;
 use crate::peering::links::{Effect, Links};
 use crate::wire::repair_frame::{Answer, RepairFrame};
 
@@ -27,9 +28,6 @@ use changes::Changes;
 use replica::Reports;
 use rounds::Rounds;
 use supplier::Supplier;
-
-/// Stands for the rounds in the schedule of rechecks. No channel has this id.
-pub(crate) const ROUNDS: GroupId = GroupId::SILENCE;
 
 /// An archive may store a larger payload apart from its message, and lose only the payload.
 const SMALL_PAYLOAD: usize = 16 << 10;
@@ -141,7 +139,7 @@ impl Links {
                 changes: protects.then(Changes::default),
             });
         rounds.resume(cx.now.mono);
-        self.rechecks.add(cx.now.mono, ROUNDS);
+        self.rechecks.add(cx.now.mono, Recheck::RepairRound);
         Box::new(Repair {
             asker: Asker::new(rounds),
             supplier: Supplier {
@@ -182,7 +180,7 @@ impl Links {
             self.effects.push_back(Effect::Copies(conn, copies));
         }
         if let Some(due) = repair.asker.proceed(cx, conn) {
-            self.rechecks.add(due, ROUNDS);
+            self.rechecks.add(due, Recheck::RepairRound);
         }
         if let Some(findings) = &mut repair.asker.rounds.findings {
             repair.reports.is_due |= core::mem::take(&mut findings.has_news);
@@ -216,7 +214,7 @@ impl Links {
                 Some(name) => rounds.add(name.clone(), cx.now.mono, cx.config.peering.channels),
                 None => rounds.add_all_with_offers(cx.now.mono),
             }
-            self.rechecks.add(cx.now.mono, ROUNDS);
+            self.rechecks.add(cx.now.mono, Recheck::RepairRound);
         }
     }
 
@@ -238,7 +236,7 @@ impl Links {
         if let Some(repair) = self.repair_mut(conn) {
             repair.asker.rounds.repeat(cx.now.mono);
             repair.supplier.offered.clear();
-            self.rechecks.add(cx.now.mono, ROUNDS);
+            self.rechecks.add(cx.now.mono, Recheck::RepairRound);
         }
     }
 

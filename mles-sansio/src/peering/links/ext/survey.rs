@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::history::{Fetch, Output, Purpose, Survey};
 use crate::peering::links::Links;
 use crate::peering::links::channel_sync::ChannelSync;
+use crate::peering::links::recheck::Recheck;
 
 /// After this time, a channel is joined without `start`: live messages matter more than the archive.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
@@ -46,7 +47,7 @@ impl Links {
                 cx.emit_history(Output::Fetch(Box::new(fetch)));
                 let requested = SurveyState::Requested(deadline);
                 cx.channels.update(group, |it| it.survey = requested);
-                self.rechecks.add(deadline, group);
+                self.rechecks.add(deadline, Recheck::Channel(group));
                 Err(Surveying)
             }
             SurveyState::Requested(deadline) if cx.now.mono < deadline => Err(Surveying),

@@ -8,8 +8,8 @@ use core::time::Duration;
 
 use super::budget::{Account, SMALL_BATCH};
 use super::{CatchUp, FETCH_TIMEOUT, Stage};
-use crate::api::{ConnId, Instant, Timer};
-use crate::context::Context;
+use crate::api::{ConnId, Instant};
+use crate::context::{Awaited, Context, Deadline};
 use crate::history::{self, FETCH_BYTES};
 use crate::session::{DeliveryState, Sessions};
 
@@ -66,7 +66,9 @@ impl Sessions {
         };
         self.catch_ups.budget.charge(account, bytes);
         self.catch_ups.fetches += 1;
-        cx.out.timers.arm(deadline, Timer::History(conn));
+        cx.out
+            .timers
+            .arm(deadline, Deadline::History(conn, Awaited::Archive));
         cx.emit_history(history::Output::Fetch(Box::new(fetch)));
         Some(())
     }
@@ -113,7 +115,9 @@ impl Sessions {
             .get_or_insert(cx.now.mono + RETRY_TIME);
         let until = cx.now.mono + RETRY_INTERVAL;
         self.set_stage(conn, catch_up, Stage::Postponed { until })?;
-        cx.out.timers.arm(until, Timer::History(conn));
+        cx.out
+            .timers
+            .arm(until, Deadline::History(conn, Awaited::Archive));
         Some(())
     }
 

@@ -1,17 +1,12 @@
 //! Channels: members, history and version vector (spec: J1, M3, L1, L3).
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::ops::Bound;
 
 use crate::Arc;
 use crate::access::ReservedName;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{
-    Config, ConnId, Entry, EntryId, Frame, Instant, Name, NodeId, Now, Record, micros,
-};
-use crate::history::IdRange;
+use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now, Record, micros};
 use crate::wire::header;
 
 pub(crate) mod accept;
@@ -20,15 +15,21 @@ mod dates;
 mod eviction;
 pub(crate) mod ext;
 mod history;
+mod members;
 mod version_vector;
 mod waiting;
 
 pub use dates::DateCorrection;
 use eviction::{NameGroup, Weight};
+use ext::archive::ArchiveState;
+pub(crate) use ext::archive::Refill;
 pub(crate) use ext::gaps::Comparison;
 pub(crate) use ext::losses::{Losses, Mark, Noticed};
+pub(crate) use ext::readers::Readers;
 pub(crate) use ext::survey::SurveyState;
 pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
+use members::Members;
+pub(crate) use members::{Member, MemberKind};
 pub(crate) use version_vector::VersionVector;
 use waiting::Waiting;
 
@@ -42,16 +43,7 @@ const LINK_COST: u64 = 512;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
-    /// Whether it has the limits of a personal channel (Y3.4).
-    is_personal: bool,
-    /// The sessions on the channel, by uid. The keys of devices and watchers have a suffix.
-    pub(crate) members: BTreeMap<Name, ConnId>,
-    /// How many of them get envelopes (E1.1).
-    pub(crate) members_with_token: usize,
-    /// How many of those get live stubs (V1.6).
-    pub(crate) members_with_stubs: u32,
-    /// How many of them are devices (Y1.2).
-    pub(crate) devices: u32,
+    pub(crate) members: Members,
     pub(crate) history: History,
     /// The last sequence number that this node assigned on the channel.
     pub(crate) seq: u64,
@@ -65,12 +57,6 @@ pub(crate) struct Channel {
     pub(crate) links: Vec<ConnId>,
     /// Number of bridges with this channel.
     pub(crate) bridges: u32,
-    /// Whether a device gets notifications of it (N4.1).
-    pub(crate) has_subscriptions: bool,
-    /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
-    pub(crate) holds: u32,
-    /// The feed groups and silence alarms that get its messages.
-    pub(crate) observers: Vec<ext::observers::Observer>,
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
     pub(crate) waiting: Waiting,
@@ -82,27 +68,29 @@ pub(crate) struct Channel {
     name_group: Option<NameGroup>,
     /// This node's numbers up to this one are from before the channel was last forgotten.
     pub(crate) seq_at_creation: u64,
-    /// From this time on, each message is in the history, among its losses, or deleted.
-    pub(crate) known_from: u64,
-    /// The highest ids that the upstream had at the join, if it reports what it cannot supply (V2.3).
-    pub(crate) upstream_numbers: Vec<EntryId>,
-    /// Some member may not read older messages (V4.5).
-    pub(crate) hidden_before: u64,
-    pub(crate) refill: Refill,
-    pub(crate) survey: SurveyState,
-    /// The newest copies from repair that count as accepted only when the upstream's history is complete (V9.8).
-    pub(crate) early_copies: Losses,
-    /// The expiry of the history is not counted from an earlier time (V5.5).
-    pub(crate) renewed_at: u64,
+
+    // Extensions
+    /// Whether it has the limits of a personal channel (Y3.4).
+    is_personal: bool,
+    /// Whether a device gets notifications of it (N4.1).
+    pub(crate) has_subscriptions: bool,
+    /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
+    pub(crate) holds: u32,
+    /// The feed groups and silence alarms that get its messages.
+    pub(crate) observers: Vec<ext::observers::Observer>,
+    pub(crate) archive: ArchiveState,
 }
 
-/// Whether the archive has to supply the window of a kept channel (V4.4).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) enum Refill {
-    #[default]
-    Due,
-    Requested,
-    Done,
+/// The terms of one member's replay.
+pub(crate) struct Replay {
+    pub(crate) conn: ConnId,
+    pub(crate) deadline: Instant,
+    /// The limit on the messages of the history.
+    pub(crate) limit: usize,
+    /// Frames that precede the history.
+    pub(crate) prefix: Vec<Frame>,
+    /// Whether the member gets envelopes (E1.1).
+    pub(crate) has_token: bool,
 }
 
 impl Config {
@@ -144,38 +132,13 @@ impl Config {
 }
 
 impl Channel {
-    /// The key of a device in `members`. It sorts directly after the uid, and before the keys of
-    /// watchers, which have one NUL. No uid contains a NUL (H1.9).
-    pub(crate) fn device_key(uid: &str, conn: ConnId) -> Name {
-        format!("{uid}\0\0{}", conn.0).into()
-    }
-
-    /// The members with this uid, without watchers.
-    pub(crate) fn sessions_of<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = ConnId> + 'a {
-        // A range costs more than a lookup, and most channels have no devices.
-        let after_uid = (Bound::Excluded(uid), Bound::Unbounded);
-        let later = (self.devices > 0).then(|| self.members.range::<str, _>(after_uid));
-        let devices = later.into_iter().flatten().map_while(move |(key, conn)| {
-            let is_device = key.strip_prefix(uid)?.starts_with("\0\0");
-            is_device.then_some(*conn)
-        });
-        self.members.get(uid).copied().into_iter().chain(devices)
-    }
-
-    fn has_session_of(&self, uid: &str) -> bool {
-        match self.devices {
-            0 => self.members.contains_key(uid),
-            _ => self.sessions_of(uid).next().is_some(),
-        }
-    }
-
     /// The time from which the expiry of an unused channel is counted (L1.3, Y3.4).
     pub(crate) fn expires_from(&self) -> u64 {
         match self.is_personal {
             true => self
                 .last_ts
                 .saturating_add(micros(ReservedName::PERSONAL_EXTRA_TIME)),
-            false => self.last_ts.max(self.renewed_at),
+            false => self.last_ts.max(self.archive.renewed_at),
         }
     }
 
@@ -200,15 +163,6 @@ impl Channel {
             self.last_ts.max(self.own_ts)
         } else {
             self.last_ts
-        }
-    }
-
-    /// Whether the archive of a kept channel may have messages for the window (V4.4).
-    pub(crate) fn needs_refill(&self, config: &Config) -> bool {
-        match self.refill {
-            Refill::Due => self.history.messages().count() < config.history_limit,
-            Refill::Requested => true,
-            Refill::Done => false,
         }
     }
 
@@ -254,15 +208,6 @@ impl Channel {
         dropped
     }
 
-    /// Removes the entries of a range, and returns them (V3.1).
-    pub(crate) fn delete(&mut self, range: IdRange) -> Vec<Record> {
-        let removed = self.history.delete(range);
-        let history = &self.history;
-        self.left_out.retain(|uid| history.has_announcement(uid));
-        self.waiting.delete(range);
-        removed
-    }
-
     /// The announcement to send to the members before a message of this uid (J3.10).
     pub(crate) fn take_left_out(&mut self, uid: &Name) -> Option<Frame> {
         let left_out = self.left_out.remove(uid);
@@ -287,21 +232,24 @@ impl Channel {
 
     /// Ends the wait of a member, if it waited, and starts its replay. `form` says how an entry
     /// appears in it. Announcements of those of whom nothing else is left are omitted (J2.9).
-    /// `limit` is that of the history. The replay starts with the frames of `prefix`.
     pub(crate) fn start_replay(
         &mut self,
-        conn: ConnId,
-        (deadline, limit): (Instant, usize),
-        prefix: Vec<Frame>,
-        has_token: bool,
+        replay: Replay,
         form: impl Fn(&Record) -> Form,
     ) -> Option<(u64, Arc<[Frame]>)> {
+        let Replay {
+            conn,
+            deadline,
+            limit,
+            prefix,
+            has_token,
+        } = replay;
         let awaited = self.waiting.evicted_during(conn);
         // A refill may have put an evicted entry back.
         let awaited =
             Vec::from_iter(awaited.filter(|entry| self.history.get(entry.order()).is_none()))
                 .into_iter();
-        let may_be_member = |uid: &Name| self.bridges > 0 || self.has_session_of(uid);
+        let may_be_member = |uid: &Name| self.bridges > 0 || self.members.has_session_of(uid);
         let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
         for entry in awaited.clone() {
             obsolete.remove(&entry.uid);
@@ -320,51 +268,5 @@ impl Channel {
         self.waiting.stop(conn);
         self.history
             .start_replay(conn, deadline, content.after(prefix))
-    }
-
-    /// The history, and what was evicted while members wait.
-    pub(crate) fn known_entries(&self) -> impl Iterator<Item = &Record> {
-        self.history.iter().chain(self.waiting.evicted())
-    }
-
-    /// The same without announcements, in no particular order.
-    pub(crate) fn known_messages(&self) -> impl Iterator<Item = &Record> {
-        let is_message = |it: &&Record| !header::announces(&it.frame, &it.uid, &self.name);
-        self.history
-            .messages()
-            .chain(self.waiting.evicted().filter(is_message))
-    }
-
-    /// The correction that moves dates that are too far ahead of the clock back to it (S2.5).
-    pub(crate) fn date_correction(&self, now: Now) -> DateCorrection {
-        let latest_right = now.unix.saturating_add(AHEAD_MAX);
-        let dates = self.history.iter().map(|entry| entry.ts);
-        let floor = dates.take_while(|ts| *ts <= latest_right).last();
-        DateCorrection {
-            channel: self.name.clone(),
-            latest_right,
-            ahead: self.last_ts.saturating_sub(now.unix),
-            floor: floor.unwrap_or(0),
-        }
-    }
-
-    fn correct_dates(&mut self, correction: &DateCorrection) {
-        let correct = |ts: &mut u64| *ts = correction.apply(*ts);
-        correct(&mut self.last_ts);
-        correct(&mut self.own_ts);
-        if self.known_from != u64::MAX {
-            correct(&mut self.known_from);
-        }
-        self.versions.dates().for_each(correct);
-        self.history.losses.dates().for_each(correct);
-        self.early_copies.dates().for_each(correct);
-        self.history.correct_dates(correction);
-        // V8.3: corrected dates can precede right ones.
-        let dates = self.history.iter().map(|record| record.ts);
-        self.last_ts = dates.fold(self.last_ts.max(self.own_ts), u64::max);
-        if let SurveyState::Done { created, first_use } = &mut self.survey {
-            [created, first_use].into_iter().for_each(correct);
-        }
-        self.waiting.correct_dates(correction);
     }
 }

@@ -1,22 +1,18 @@
 //! What the node lends to one of its parts for a call. Parts know nothing else of the node, and
 //! nothing of each other.
 
-use alloc::boxed::Box;
-
-use crate::Arc;
-use crate::api::{Config, GroupId, Instant, NodeId, Now, Output, Seed};
+use crate::api::{Config, Instant, NodeId, Now, Seed};
 use crate::channel::channels::Channels;
 use crate::control::blocks::Blocks;
 use crate::control::buckets::Buckets;
 use crate::history::calendar::Calendar;
 use crate::history::log::DeletionLog;
-use crate::history::protection::Profile;
 use crate::history::stamps::Stamps;
-use crate::history::{self, Retention, Retentions, TrustedTime};
 
 mod conn_event;
 mod deadline;
 mod expiry;
+mod ext;
 mod sink;
 #[cfg(test)]
 mod testing;
@@ -34,39 +30,23 @@ pub(crate) struct Context {
     /// The time of the current event.
     pub(crate) now: Now,
     pub(crate) wall_clock: WallClock,
-    /// `None` until the runtime passes [`history::Input::RestoreTime`].
-    pub(crate) calendar: Option<Calendar>,
     pub(crate) config: Config,
     pub(crate) seed: Seed,
     pub(crate) node_id: NodeId,
     pub(crate) shutting_down: bool,
     pub(crate) channels: Channels,
+    /// When the expiry timer is due, if it is armed.
+    pub(crate) expiry_at: Option<Instant>,
+    pub(crate) out: Sink,
+
+    // Extensions
+    pub(crate) archive: ext::Archive,
+    /// `None` until the runtime passes [`crate::history::Input::RestoreTime`].
+    pub(crate) calendar: Option<Calendar>,
     pub(crate) deletions: DeletionLog,
     pub(crate) stamps: Stamps,
     pub(crate) buckets: Buckets,
     pub(crate) blocks: Blocks,
-    /// `None` until the runtime enables [`history`].
-    pub(crate) retentions: Option<Arc<Retentions>>,
-    /// Whether the runtime answers [`history::Output::Commit`].
-    pub(crate) reports_storage: bool,
-    /// Whether the runtime reads its archive for feeds.
-    pub(crate) serves_feeds: bool,
-    /// Whether the runtime has passed [`history::Input::EnableRepair`], and has an archive of its own.
-    pub(crate) repairs: bool,
-    pub(crate) is_replica: bool,
-    /// `None` until the runtime passes [`history::Input::Describe`].
-    pub(crate) profile: Option<Profile>,
-    /// Whether this run has accepted an entry from a client or a peer.
-    pub(crate) has_accepted_any: bool,
-    /// The most that the clock of a peer has been ahead, in microseconds.
-    pub(crate) peer_lead: u64,
-    /// Whether all links of this run have carried losses (V5.3). `None` before the first link.
-    pub(crate) links_report_losses: Option<bool>,
-    /// The number of requests that repair has passed to the archive.
-    pub(crate) repair_requests: u64,
-    /// When the expiry timer is due, if it is armed.
-    pub(crate) expiry_at: Option<Instant>,
-    pub(crate) out: Sink,
 }
 
 impl Context {
@@ -83,92 +63,10 @@ impl Context {
             stamps: Stamps::default(),
             buckets: Buckets::default(),
             blocks: Blocks::default(),
-            retentions: None,
-            reports_storage: false,
-            serves_feeds: false,
-            repairs: false,
-            is_replica: false,
-            profile: None,
-            has_accepted_any: false,
-            peer_lead: 0,
-            links_report_losses: None,
-            repair_requests: 0,
+            archive: Default::default(),
             calendar: None,
             expiry_at: None,
             out: Sink::default(),
-        }
-    }
-
-    /// The retention of a channel, if it is kept.
-    pub(crate) fn retention(&self, group: GroupId) -> Option<Retention> {
-        let retentions = self.retentions.as_ref().filter(|it| !it.keeps_nothing())?;
-        retentions.kept(&self.channels.get(group)?.name)
-    }
-
-    /// The retention of a channel, if it is kept in this server's own archive.
-    pub(crate) fn local_retention(&self, group: GroupId) -> Option<Retention> {
-        self.retentions.as_ref().filter(|it| !it.is_remote())?;
-        self.retention(group)
-    }
-
-    /// Whether feeds can get the older messages of a channel from the archive.
-    pub(crate) fn is_archived_for_feeds(&self, channel: &str) -> bool {
-        let retentions = self
-            .retentions
-            .as_ref()
-            .filter(|rules| self.serves_feeds && !rules.is_remote());
-        retentions
-            .and_then(|rules| rules.kept(channel))
-            .is_some_and(Retention::keeps_older)
-    }
-
-    /// The time for a new entry.
-    #[inline]
-    pub(crate) fn time_of_entry(&mut self) -> Now {
-        let Some(calendar) = &mut self.calendar else {
-            return self.now;
-        };
-        let unix = calendar.next_date(self.now);
-        Now { unix, ..self.now }
-    }
-
-    /// The current time, with the trusted time in place of a clock that is far behind it (V8.2).
-    pub(crate) fn trusted_now(&self) -> Now {
-        let trusted = self.calendar.as_ref().and_then(|it| it.overrides(self.now));
-        let unix = trusted.unwrap_or(self.now.unix);
-        Now { unix, ..self.now }
-    }
-
-    /// Passes the trusted time to the runtime if that is due. `is_writing`: the runtime is about to write anyway.
-    #[inline]
-    pub(crate) fn store_time(&mut self, is_writing: bool) {
-        if let Some(trusted) = self
-            .calendar
-            .as_mut()
-            .and_then(|calendar| calendar.take_unstored(is_writing))
-        {
-            self.emit_history(history::Output::TrustedTime(Box::new(trusted)));
-        }
-    }
-
-    /// The operator or a peer confirms the clock (V8.4).
-    pub(crate) fn trust_clock(&mut self) {
-        if let Some(calendar) = &mut self.calendar {
-            calendar.trust(self.now, TrustedTime::at(self.now.unix));
-        }
-    }
-
-    /// Whether a client can have this date only from a clock that was wrong (V8.5). Peers differ by ten minutes at most.
-    pub(crate) fn is_in_future(&self, date: u64) -> bool {
-        self.calendar.is_some()
-            && date.saturating_sub(10 * 60 * 1_000_000)
-                > self.now.unix.max(self.channels.latest_date)
-    }
-
-    /// Emits an output of [`history`], if the runtime has enabled those.
-    pub(crate) fn emit_history(&mut self, output: history::Output) {
-        if self.retentions.is_some() {
-            self.out.emit(Output::History(output));
         }
     }
 }

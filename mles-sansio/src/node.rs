@@ -7,8 +7,8 @@ use alloc::collections::BTreeSet;
 
 use crate::api::limits::BATCH;
 use crate::api::{
-    Closing, Config, ConnId, Entry, Event, Input, Instant, LagCause, NodeId, Now, Output, Outputs,
-    Role, Seed, Source, Stats, Timer, Violation,
+    Closing, Config, ConnId, Event, Input, Instant, LagCause, Now, Output, Outputs, Role, Seed,
+    Source, Timer, Violation,
 };
 use crate::bridge::{Bridges, Demand};
 use crate::channel::Noticed;
@@ -18,17 +18,19 @@ use crate::push::Subscribers;
 use crate::session::{Effect, Sessions};
 use crate::silence::Watches;
 
+mod deliver;
 mod effects;
 pub(crate) mod ext;
 pub(crate) mod history;
 mod invariants;
 pub(crate) mod released;
+mod status;
 
 /// A Mles server without its sockets.
 ///
 /// Pass each [`Input`] to [`step`](Self::step), and execute the [`Output`]s in order.
 /// [`next_timeout`](Self::next_timeout) says when the node needs [`Event::Timeout`]. The other
-/// methods only read the node's state, or are older forms of `step`.
+/// methods only read the node's state.
 ///
 /// The same configuration, seed and inputs give exactly the same outputs (P8).
 #[derive(Clone, Debug)]
@@ -95,29 +97,15 @@ impl Node {
             self.cx.stamps.has_jumped = true;
         }
         self.sessions.begin_event();
-        // A store passes its dates one by one, and they have to be corrected together.
-        if !matches!(
-            input,
-            Input::Restore { .. } | Input::History(_) | Input::Silence(_)
-        ) {
-            self.check_dates();
-        }
-        // New rules may extend a key that has just expired.
-        if self.sessions.has_expired_grant(now.unix) && !matches!(input, Input::SetRules(_)) {
-            let effects = self.sessions.check_all(&mut self.cx); // A6.1
-            effects.into_iter().for_each(|effect| self.apply(effect));
-        }
+        self.check_dates_and_keys(&input);
         match input {
             Input::Event(event) => self.handle_event(event),
+            // Extensions
             Input::Restore { channel, record } => {
                 self.cx.out.has_restored = true;
                 self.restore_record(&channel, record);
             }
-            Input::SetRules(rules) => {
-                self.subscribers.set_rules(&mut self.cx, rules.clone());
-                let effects = self.sessions.set_rules(&mut self.cx, rules);
-                effects.into_iter().for_each(|effect| self.apply(effect));
-            }
+            Input::SetRules(rules) => self.set_access_rules(rules),
             Input::Identify { caller, needs } => {
                 let result = self.admit(&caller, needs);
                 self.cx.out.emit(Output::Identified(result));
@@ -129,11 +117,7 @@ impl Node {
             Input::Push(input) => self.subscribers.handle(&mut self.cx, input),
             Input::History(input) => self.handle_history(input),
             Input::Control(input) => self.handle_control(input),
-            Input::Silence(input) => {
-                self.silence.handle(&mut self.cx, input);
-                self.follow_watches();
-                self.peering.links.update_prefixes(&mut self.cx);
-            }
+            Input::Silence(input) => self.handle_silence(input),
         }
         self.finish_step(now);
     }
@@ -163,10 +147,9 @@ impl Node {
         }
     }
 
+    /// Does the work that the input has caused, or that an earlier step has left. Links write here.
     fn finish_step(&mut self, now: Now) {
-        while let Some(effect) = self.sessions.check_next(&mut self.cx) {
-            self.apply(effect);
-        }
+        self.check_waiting_headers();
         if !self.subscribers.is_empty() {
             self.finish_push();
         }
@@ -212,66 +195,6 @@ impl Node {
             Some(at) if timer.is_none_or(|(other, _)| at < other) => Some((at, Timer::Relief)),
             Some(_) | None => timer.map(|(at, deadline)| (at, deadline.timer())),
         }
-    }
-
-    /// The node id, which is the origin of the messages that the node accepts.
-    #[must_use]
-    pub fn uid(&self) -> NodeId {
-        self.cx.node_id
-    }
-
-    /// The upstream node, if there is one.
-    #[must_use]
-    pub fn upstream(&self) -> Option<NodeId> {
-        self.path().last().copied()
-    }
-
-    /// The nodes above, root first. In a ring that is not cut yet, the rest of the ring (R1.2).
-    #[must_use]
-    pub fn path(&self) -> &[NodeId] {
-        self.peering.path()
-    }
-
-    /// The links to other nodes: the id of the other node, and whether it is downstream.
-    pub fn links(&self) -> impl Iterator<Item = (NodeId, bool)> {
-        self.peering.links.nodes()
-    }
-
-    /// The node at the other end of a link; `None` if the connection is not a link.
-    #[must_use]
-    pub fn link(&self, conn: ConnId) -> Option<NodeId> {
-        self.peering.links.node(conn)
-    }
-
-    /// The settings of the node.
-    #[must_use]
-    pub fn config(&self) -> &Config {
-        &self.cx.config
-    }
-
-    /// Counters and gauges, in constant time.
-    #[must_use]
-    pub fn stats(&self) -> Stats {
-        let opening =
-            self.sessions.connections().len() + usize::from(self.peering.is_handshaking());
-        Stats {
-            opening: opening as u64 - self.cx.out.stats.sessions,
-            channels: self.cx.channels.len() as u64,
-            history_bytes: self.cx.channels.cost(),
-            bridge_connections: self.bridges.connections() as u64,
-            links: self.peering.links.nodes().len() as u64,
-            upstreams: u64::from(self.peering.links.has_upstream()),
-            hops: self.path().len() as u64,
-            ..self.cx.out.stats
-        }
-    }
-
-    /// The history of a channel, messages and announcements, oldest first.
-    pub fn history(&self, channel: &str) -> impl Iterator<Item = &Entry> {
-        let channel = self.cx.channels.by_name(channel);
-        channel
-            .into_iter()
-            .flat_map(|channel| channel.history.iter().map(|record| &record.entry))
     }
 
     fn handle_opened(&mut self, conn: ConnId, role: Role, source: Source) {

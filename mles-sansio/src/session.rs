@@ -46,6 +46,8 @@ pub(crate) struct Sessions {
     replays_begun: Vec<ConnId>,
     /// Sessions that the current event ended.
     ended: Vec<ConnId>,
+
+    // Extensions
     ended_senders: EndedSenders,
     /// Sessions whose message of the current event needs a storage report.
     unreported: Vec<ConnId>,
@@ -140,24 +142,17 @@ impl Sessions {
                 return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
             }
             (ConnEvent::Frame(frame), Conn::Joined(session)) => {
-                let who = match session.permit.as_mut().map(|it| it.use_write()).transpose() {
+                let who = match session.use_write_permission() {
                     Ok(who) => who,
                     Err(who) => return self.deny(cx, conn, Denial::ReadOnly, Some(who)), // A5.1
                 };
                 session.record_activity(cx.now.mono);
-                let (group, uid) = (session.group, session.uid.clone());
-                let numbering = session.numbering.as_mut();
-                let sent = numbering.and_then(|it| it.count(cx, group, &self.ended_senders));
                 cx.out.stats.messages += 1;
                 cx.out.stats.message_bytes += frame.payload.len() as u64;
-                session.usage.messages += 1;
-                session.usage.bytes += frame.payload.len() as u64;
-                if session.pacing.is_some() {
-                    session.charge(cx, conn, &mut self.held, frame.payload.len());
-                }
-                if session.device.is_some() {
-                    session.note_message(cx.channels.get(group));
-                }
+                let group = session.group;
+                let uid = session.uid.clone();
+                let sent = session.next_sent(cx, &self.ended_senders);
+                session.count_usage(cx, conn, &mut self.held, frame.payload.len());
                 if session.newcomer.is_some() {
                     self.incumbent_heard(cx, conn, false);
                 }
@@ -304,15 +299,7 @@ struct AwaitIncumbent {
 #[derive(Clone, Debug)]
 pub(crate) struct Session {
     group: GroupId,
-    /// That of a watcher has a suffix. See [`Session::name`].
     uid: Name,
-    is_watcher: bool,
-    /// Whether it is a watcher that gets no messages (Y2.1).
-    is_report: bool,
-    /// If it may share its uid (Y1.2).
-    device: Option<Box<Device>>,
-    /// If it is a feed. It is then a member of no channel, and `group` is that of its scope.
-    feed: Option<Box<Feed>>,
     /// When anything last arrived (K1.1).
     last_heard: Instant,
     /// Keep-alive pings sent since then.
@@ -321,6 +308,15 @@ pub(crate) struct Session {
     delivery: DeliveryState,
     /// The newcomer that claims this uid and waits until this session answers or ends (J1.2).
     newcomer: Option<ConnId>,
+
+    // Extensions
+    is_watcher: bool,
+    /// Whether it is a watcher that gets no messages (Y2.1).
+    is_report: bool,
+    /// If it may share its uid (Y1.2).
+    device: Option<Box<Device>>,
+    /// If it is a feed. It is then a member of no channel, and `group` is that of its scope.
+    feed: Option<Box<Feed>>,
     /// The numbers of its messages, if it has a token (E3.1).
     numbering: Option<Box<Numbering>>,
     /// If the node has rules.
@@ -354,17 +350,6 @@ struct HistoryWait {
 }
 
 impl Session {
-    /// The group that the runtime has it in.
-    fn delivery_group(&self) -> GroupId {
-        match self.numbering {
-            _ if !self.rights().may_read() => self.group.without_read(), // A5.2
-            _ if self.is_report => self.group.without_read(),            // Y2.1
-            Some(_) if self.gets_live_stubs() => self.group.with_stubs(),
-            Some(_) => self.group.with_envelopes(),
-            None => self.group,
-        }
-    }
-
     fn is_lagging(&self) -> bool {
         matches!(self.delivery, DeliveryState::Lagging)
     }

@@ -2,6 +2,7 @@ use alloc::vec;
 
 use super::*;
 use crate::api::{Config, Output};
+use crate::channel::MemberKind;
 use crate::channel::accept::NewMessage;
 use crate::context::Deadline;
 use crate::wire::header;
@@ -63,7 +64,7 @@ fn a_queued_channel_dials_when_an_earlier_dial_times_out() {
     for name in ["b", "c", "d", "e"] {
         let group = cx.channels.get_or_create(&name.into());
         cx.channels
-            .update(group, |it| it.members.insert("alice".into(), CONN));
+            .update(group, |it| it.members.add("alice", MemberKind::Sole, CONN));
         bridges.recheck(group);
     }
     bridges.recheck_channels(&mut cx, |_, _| Demand {

@@ -1,9 +1,9 @@
 //! Accepting messages: numbers, time stamps and duplicates (spec: M1, M3, S1).
 
-use super::{Arrival, Channel, Dropped, Mark, Noticed};
+use super::{Arrival, Channel, Dropped, Noticed, Readers};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
-use crate::history::stamps::{Change, Stamps};
+use crate::history::stamps::Stamps;
 
 /// A message that this node is the first to accept.
 #[derive(Clone, Debug, PartialEq)]
@@ -18,23 +18,21 @@ pub(crate) struct NewMessage {
 /// An accepted message with all that its distribution needs.
 pub(crate) struct Accepted {
     pub(crate) frames: Frames,
-    pub(crate) stamp: u64,
-    /// Number of members without a token, and with one.
-    pub(crate) members: usize,
-    pub(crate) members_with_token: usize,
-    /// How many of the latter get live stubs.
-    pub(crate) members_with_stubs: u32,
-    /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
-    pub(crate) stored: Option<(Name, Option<Name>)>,
-    /// A copy for the store, links, bridges, subscriptions and members with a token, if the channel has any.
+    /// How many members get `frames` as they are, if they are not the sender.
+    pub(crate) plain_members: usize,
+    /// A copy of the message, if anybody else needs it.
     pub(crate) record: Option<Record>,
-    /// Whether some member may not read it (V4.5).
-    pub(crate) is_restricted: bool,
-    /// Whether feeds or a silence alarm have to learn of it.
-    pub(crate) is_observed: bool,
+    /// What the history has evicted to make room.
     pub(crate) dropped: Dropped,
     /// Whether the wait for history has to end (W1.5).
     pub(crate) waiting_costs_too_much: bool,
+
+    // Extensions
+    pub(crate) readers: Readers,
+    /// The message's place in the order of arrival.
+    pub(crate) stamp: u64,
+    /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
+    pub(crate) stored: Option<(Name, Option<Name>)>,
 }
 
 impl Channel {
@@ -90,16 +88,11 @@ impl Channel {
         self.count_as_accepted(own, &mut record.entry, origins);
         // Z2.1: feeds outlast a channel, so a message that returns does not count as new.
         let stamp = match lost {
-            Some(Mark { seq, ts, stamp, .. }) => {
-                stamps.add_change(&self.name, Change { stamp, ts });
-                stamps.raise(record.ts);
-                // Only the last message of a loss has a known stamp.
-                record.ts.max(if record.seq == seq { stamp } else { 0 })
-            }
+            Some(loss) => self.stamp_of_recovered(stamps, &record, loss),
             None => stamps.next(record.ts, now.unix),
         };
         let mut accepted = self.accept(record, stamp, None, config);
-        accepted.is_observed &= lost.is_none();
+        accepted.readers.is_observed &= lost.is_none();
         Some(accepted)
     }
 
@@ -124,38 +117,29 @@ impl Channel {
         who: Option<Name>,
         config: &Config,
     ) -> Accepted {
-        if self.known_from == u64::MAX {
-            self.known_from = record.ts;
-        }
+        self.archive.note_entry(record.ts);
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
             Some(_) | None => frame.into(),
         };
-        let is_restricted = record.ts < self.hidden_before;
-        let is_needed = !self.links.is_empty() || self.bridges > 0 || self.members_with_token > 0;
-        let is_observed = !self.observers.is_empty();
-        let is_needed = is_needed || is_observed;
-        let noticed = Noticed::After(self.seq);
+        let readers = self.readers(record.ts);
+        let needs_record = !self.links.is_empty()
+            || self.bridges > 0
+            || config.store_history
+            || readers.need_record();
+        let arrival = Arrival {
+            who: who.as_ref(),
+            stamp,
+            noticed: Noticed::After(self.seq),
+        };
         Accepted {
             frames,
+            plain_members: readers.plain_among(self.members.len()),
+            readers,
             stamp,
-            members: self.members.len() - self.members_with_token,
-            members_with_token: self.members_with_token,
-            members_with_stubs: self.members_with_stubs,
-            record: (is_needed || self.has_subscriptions || is_restricted || config.store_history)
-                .then(|| record.clone()),
-            is_restricted,
-            is_observed,
-            dropped: self.store(
-                record,
-                Arrival {
-                    who: who.as_ref(),
-                    stamp,
-                    noticed,
-                },
-                config,
-            ),
+            record: needs_record.then(|| record.clone()),
+            dropped: self.store(record, arrival, config),
             stored: config.store_history.then(|| (self.name.clone(), who)),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
         }

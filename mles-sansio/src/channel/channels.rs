@@ -5,6 +5,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
+use super::ArchiveState;
 use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
@@ -80,7 +81,7 @@ impl Channels {
             seq: self.seq_floor,
             own_ts: self.ts_floor,
             seq_at_creation: self.seq_floor,
-            known_from: u64::MAX,
+            archive: ArchiveState::new(),
             name_group: NameGroup::of(name),
             observers: self.observers_of_new(name),
             ..Channel::default()
@@ -258,8 +259,8 @@ impl Channels {
         self.update(id, |channel| {
             let dropped = channel.history.evict(Noticed::After(channel.seq))?;
             channel.handle_dropped([&dropped].into_iter());
-            if channel.refill == Refill::Done {
-                channel.refill = Refill::Due; // V4.4
+            if channel.archive.refill == Refill::Done {
+                channel.archive.refill = Refill::Due; // V4.4
             }
             Some(dropped)
         })?
@@ -355,16 +356,8 @@ impl Channels {
             (&channel.history, &channel.versions).hash(state);
             (&channel.links, channel.bridges).hash(state);
             (&channel.waiting, &channel.left_out).hash(state);
-            (channel.seq_at_creation, channel.known_from).hash(state);
-            (channel.holds, &channel.observers, channel.renewed_at).hash(state);
-            channel.survey.hash(now, state);
-            channel.early_copies.hash(state);
-            (
-                channel.hidden_before,
-                channel.refill,
-                &channel.upstream_numbers,
-            )
-                .hash(state);
+            (channel.seq_at_creation, channel.holds, &channel.observers).hash(state);
+            channel.archive.hash(now, state);
         }
         (self.next_id, self.seq_floor, self.ts_floor).hash(state);
     }

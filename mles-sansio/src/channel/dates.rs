@@ -2,8 +2,10 @@
 
 use alloc::collections::BTreeSet;
 
+use super::Channel;
 use super::channels::Channels;
-use crate::api::{GroupId, Name, NodeId};
+use crate::api::limits::AHEAD_MAX;
+use crate::api::{GroupId, Name, NodeId, Now};
 
 /// New dates for messages that a wrong clock has dated, in the same order (S2.5). All times are in
 /// microseconds.
@@ -46,6 +48,35 @@ impl Channels {
             .filter(|(_, ts)| *ts > date)
             .map(|(origin, _)| origin)
             .collect()
+    }
+}
+
+impl Channel {
+    /// The correction that moves dates that are too far ahead of the clock back to it (S2.5).
+    pub(crate) fn date_correction(&self, now: Now) -> DateCorrection {
+        let latest_right = now.unix.saturating_add(AHEAD_MAX);
+        let dates = self.history.iter().map(|entry| entry.ts);
+        let floor = dates.take_while(|ts| *ts <= latest_right).last();
+        DateCorrection {
+            channel: self.name.clone(),
+            latest_right,
+            ahead: self.last_ts.saturating_sub(now.unix),
+            floor: floor.unwrap_or(0),
+        }
+    }
+
+    pub(super) fn correct_dates(&mut self, correction: &DateCorrection) {
+        let correct = |ts: &mut u64| *ts = correction.apply(*ts);
+        correct(&mut self.last_ts);
+        correct(&mut self.own_ts);
+        self.versions.dates().for_each(correct);
+        self.history.losses.dates().for_each(correct);
+        self.archive.correct_dates(correction);
+        self.history.correct_dates(correction);
+        // V8.3: corrected dates can precede right ones.
+        let dates = self.history.iter().map(|record| record.ts);
+        self.last_ts = dates.fold(self.last_ts.max(self.own_ts), u64::max);
+        self.waiting.correct_dates(correction);
     }
 }
 

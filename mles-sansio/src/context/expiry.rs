@@ -19,7 +19,8 @@ impl Context {
             // V5.5: only a channel with a window is joined when a partition ends.
             if self.config.peering.key.is_some() && self.has_kept_window(group) {
                 let now = self.now.unix;
-                self.channels.update(group, |it| it.renewed_at = now);
+                self.channels
+                    .update(group, |it| it.archive.renewed_at = now);
                 // A renewal that gains no time would be due again at once.
                 if last == now {
                     let at = self.now.mono + Duration::from_micros(EXPIRY_CHECK_INTERVAL);

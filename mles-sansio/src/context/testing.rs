@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use super::{Context, Deadline, Sink};
 use crate::api::{Config, GroupId, NodeId, Output, Seed};
+use crate::channel::MemberKind;
 
 impl Context {
     /// The context of node 1, in which alice is a member of the channel `room`.
@@ -13,7 +14,9 @@ impl Context {
         cx.now.unix = 1_700_000_000_000_000;
         let room = cx.channels.get_or_create(&"room".into());
         cx.channels.update(room, |channel| {
-            channel.members.insert("alice".into(), crate::ConnId(100))
+            channel
+                .members
+                .add("alice", MemberKind::Sole, crate::ConnId(100))
         });
         (cx, room)
     }

@@ -126,7 +126,7 @@ impl Node {
                 return None; // S2.5: the node has corrected its date, or evicted it.
             }
             channel.last_ts = channel.last_ts.max(entry.ts);
-            channel.known_from = channel.known_from.min(entry.ts);
+            channel.archive.known_from = channel.archive.known_from.min(entry.ts);
             if entry.origin == uid {
                 channel.seq_at_creation = channel.seq_at_creation.min(entry.seq - 1);
                 channel.seq = channel.seq.max(entry.seq);
@@ -206,7 +206,7 @@ impl Node {
                 Eviction::PinnedBy(conn) if self.sessions.is_replay_new(conn) => break, // J3.5
                 Eviction::PinnedBy(conn) => {
                     // If one channel fills the budget, the client's next replay would fail in the same way.
-                    needs_room = self.cx.retentions.is_some()
+                    needs_room = self.cx.archive.retentions.is_some()
                         && self.cx.channels.is_full(&self.cx.config)
                         && !needs_room;
                     self.sessions

@@ -118,14 +118,14 @@ impl Peering {
             probe,
         };
         let frame = LinkFrame::Handshake(handshake).compose();
-        let frame = match cx.profile {
-            Some(_) if cx.repairs && offers_history(cx) && !probe => {
-                with_role(&frame, cx.is_replica)
+        let frame = match cx.archive.profile {
+            Some(_) if cx.archive.repairs && offers_history(cx) && !probe => {
+                with_role(&frame, cx.archive.is_replica)
             } // V10.1
             Some(_) | None => frame,
         };
         let frames = match offers_history(cx) && !probe {
-            true if cx.repairs => with_repair(&with_prefixes(&with_history(&frame))).into(), // V9.1
+            true if cx.archive.repairs => with_repair(&with_prefixes(&with_history(&frame))).into(), // V9.1
             true => with_prefixes(&with_history(&frame)).into(),
             false => frame.into(),
         };
@@ -221,13 +221,17 @@ impl Peering {
         let upstream = peer.is_some();
         let wake = cx.now.mono + cx.config.peering.ping_interval;
         cx.out.timers.arm(wake, Deadline::KeepAlive(conn));
-        cx.peer_lead = cx.peer_lead.max(handshake.ts.saturating_sub(cx.now.unix));
+        cx.archive.peer_lead = cx
+            .archive
+            .peer_lead
+            .max(handshake.ts.saturating_sub(cx.now.unix));
         let shares_history = offers_history(cx) && has_history(frame);
-        *cx.links_report_losses.get_or_insert(true) &= shares_history;
-        let repairs = shares_history && cx.repairs && has_repair(frame);
+        *cx.archive.links_report_losses.get_or_insert(true) &= shares_history;
+        let repairs = shares_history && cx.archive.repairs && has_repair(frame);
         // V10.1
-        let peer_is_replica = role_of(frame)
-            .filter(|is_replica| repairs && cx.profile.is_some() && (*is_replica || cx.is_replica));
+        let peer_is_replica = role_of(frame).filter(|is_replica| {
+            repairs && cx.archive.profile.is_some() && (*is_replica || cx.archive.is_replica)
+        });
         let link = Link {
             node_id: handshake.uid,
             dialed_peer: peer,
@@ -283,5 +287,5 @@ impl Peering {
 
 /// Whether this node exchanges deletions, losses and the names of channels with its peers.
 fn offers_history(cx: &Context) -> bool {
-    cx.retentions.is_some() && !cx.config.peering.open // V5.1
+    cx.archive.retentions.is_some() && !cx.config.peering.open // V5.1
 }

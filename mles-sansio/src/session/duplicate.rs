@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::ext::device::Device;
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
 use crate::access::Denial;
-use crate::api::{Closing, ConnId, GroupId, Output, Violation};
+use crate::api::{Closing, ConnId, GroupId, Name, Output, Violation};
 use crate::context::{Context, Deadline};
 
 /// Limit on the sessions of one uid on a channel (Y1.5).
@@ -56,7 +56,7 @@ impl Sessions {
         let Some(channel) = channel.filter(|_| !joiner.is_watcher()) else {
             return Vec::new();
         };
-        let members = || channel.sessions_of(&joiner.uid);
+        let members = || channel.members.sessions_of(&joiner.uid);
         let Some(device) = joiner.device() else {
             return members().collect();
         };
@@ -82,12 +82,12 @@ impl Sessions {
     pub(super) fn refuse_rivals(
         &mut self,
         cx: &mut Context,
-        (group, uid): (GroupId, &str),
+        (group, uid): (GroupId, &Name),
         device: &Device,
     ) {
         let is_bound = self.is_bound(uid);
         let members = cx.channels.get(group).into_iter();
-        let members: Vec<_> = members.flat_map(|it| it.sessions_of(uid)).collect();
+        let members: Vec<_> = members.flat_map(|it| it.members.sessions_of(uid)).collect();
         for member in members {
             if let Some(newcomer) = self.newcomer_of(member)
                 && let Some(Conn::AwaitIncumbent(waiting)) = self.conns.get(&newcomer)

@@ -45,7 +45,7 @@ impl Sessions {
                     (2, session.group, &session.uid, session.newcomer).hash(state);
                     (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
                     (&session.permit, &session.device, session.is_report).hash(state);
-                    session.feed.hash(state);
+                    (session.is_watcher, &session.feed).hash(state);
                     if let Some(pacing) = &session.pacing {
                         let wait = pacing.held_until.map(|until| until.micros_since(now));
                         (&pacing.account, wait).hash(state);
@@ -102,8 +102,9 @@ impl Sessions {
                     let stage = session.catch_up().map(|it| &it.stage);
                     timers += usize::from(!matches!(stage, None | Some(Stage::Queued)));
                     let channel = cx.channels.get(session.group);
-                    let member = channel.and_then(|c| c.members.get(&session.member_key(conn)));
-                    let own = member == Some(&conn) || session.feed.is_some();
+                    let is_member = channel
+                        .is_some_and(|channel| channel.members.contains(&session.member(conn)));
+                    let own = is_member || session.feed.is_some();
                     assert!(own, "invariant 1: {conn:?} is not a member");
                 }
             }

@@ -2,39 +2,22 @@
 
 use alloc::boxed::Box;
 
-use super::{
-    Conn, DeliveryState, Effect, HistoryWait, Joiner, Numbering, Permit, Session, Sessions, Usage,
-};
-use crate::api::{ConnId, Frame, GroupId, Key, Name, Nonces, Notice, Output, Source, Violation};
-use crate::channel::Channel;
+use super::{Conn, DeliveryState, Effect, HistoryWait, Joiner, Session, Sessions, Usage};
+use crate::api::{ConnId, Frame, GroupId, Nonces, Notice, Source, Violation};
 use crate::context::{Awaited, Context, Deadline};
 use crate::wire::header::Extensions;
-use crate::wire::{auth, header, push};
-
-impl Joiner {
-    /// Takes the header's member `push`, with the key that admitted the client.
-    pub(crate) fn take_push(&mut self, cx: &Context) -> Option<(push::Request, Option<Key>)> {
-        let request = *self.extensions.push.take()?;
-        let key = self.permit.as_ref().map_or(&cx.config.key, |it| &it.key);
-        Some((request, key.clone()))
-    }
-}
+use crate::wire::{auth, header};
 
 impl Session {
-    /// An ordinary member. Its keep-alive timer is armed.
+    /// An ordinary member, which takes the joiner's permit. Its keep-alive timer is armed.
     #[inline]
-    pub(super) fn new(
-        cx: &mut Context,
-        conn: ConnId,
-        (group, uid): (GroupId, Name),
-        source: Source,
-        permit: Option<Box<Permit>>,
-    ) -> Self {
+    pub(super) fn new(cx: &mut Context, group: GroupId, joiner: &mut Joiner) -> Self {
+        let conn = joiner.conn;
         let keep_alive_at = cx.now.mono + cx.config.ping_interval;
         cx.out.timers.arm(keep_alive_at, Deadline::KeepAlive(conn)); // K1.1
         Self {
             group,
-            uid,
+            uid: joiner.uid.clone(),
             is_watcher: false,
             is_report: false,
             device: None,
@@ -45,10 +28,10 @@ impl Session {
             delivery: DeliveryState::Live,
             newcomer: None,
             numbering: None,
-            permit,
+            permit: joiner.permit.take(),
             pacing: None,
             usage: Usage {
-                source,
+                source: joiner.source,
                 joined: cx.now.mono,
                 messages: 0,
                 bytes: 0,
@@ -58,6 +41,7 @@ impl Session {
 }
 
 impl Sessions {
+    /// Handles the first frame of a connection: the header of a client, or the handshake of a peer (H1, H4).
     pub(super) fn handle_header(
         &mut self,
         cx: &mut Context,
@@ -103,40 +87,26 @@ impl Sessions {
     }
 
     /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream or the archive.
-    pub(crate) fn join(&mut self, cx: &mut Context, group: GroupId, joiner: Joiner, waits: bool) {
-        let (uid, is_watcher) = (joiner.session_uid(), joiner.is_watcher());
-        let (device, is_report) = (joiner.device(), joiner.is_report());
-        let key = match &device {
-            Some(device) => {
-                self.refuse_rivals(cx, (group, &uid), device);
-                Channel::device_key(&uid, joiner.conn)
-            }
-            None => uid.clone(),
-        };
+    pub(crate) fn join(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        mut joiner: Joiner,
+        waits: bool,
+    ) {
+        let conn = joiner.conn;
         let hidden_before = joiner.hidden_before();
-        let (conn, extensions) = (joiner.conn, joiner.extensions);
-        let mut numbering = extensions.entries.as_ref().map(Numbering::new);
-        let gets_live_stubs = extensions.wants_live_stubs && Self::offers_live_stubs(cx, group);
+        let mut session = Session::new(cx, group, &mut joiner);
+        self.start_extensions(cx, &mut session, &joiner);
         let seq_at_join = cx.channels.update(group, |channel| {
-            channel.members.insert(key, conn);
-            channel.devices += u32::from(device.is_some());
-            if let Some(numbering) = &mut numbering {
-                numbering.gets_live_stubs = gets_live_stubs;
-                channel.members_with_token += 1;
-                channel.members_with_stubs += u32::from(gets_live_stubs);
-            }
-            channel.hidden_before = channel.hidden_before.max(hidden_before);
+            channel.members.insert(&session.member(conn), hidden_before);
             if waits {
                 channel.waiting.start(conn);
             }
             channel.seq
         });
         let seq_at_join = seq_at_join.unwrap_or_default();
-        let mut session = Session::new(cx, conn, (group, uid), joiner.source, joiner.permit);
-        (session.is_watcher, session.is_report) = (is_watcher, is_report);
-        (session.device, session.numbering) = (device, numbering.map(Box::new));
-        session.update_rate(cx, conn, &mut self.held);
-        self.admit(cx, (conn, session), waits, seq_at_join, extensions);
+        self.admit(cx, (conn, session), waits, seq_at_join, joiner.extensions);
     }
 
     /// Adds a session, and starts its replay or its wait.
@@ -149,10 +119,7 @@ impl Sessions {
         seq_at_join: u64,
         extensions: Extensions,
     ) {
-        // A page reports every 20 s, which would fill the log.
-        if let Some(permit) = session.permit.as_ref().filter(|_| !session.is_report) {
-            cx.out.emit(Output::Decision(permit.admission(conn)));
-        }
+        session.report_admission(cx, conn);
         if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;
             cx.out
@@ -187,9 +154,7 @@ impl Sessions {
         self.ended.push(conn);
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
-        self.catch_ups.leave(cx, conn, &mut session);
-        self.slowdown.forget(conn);
-        session.end_hold(conn, &mut self.held);
+        self.end_extensions(cx, conn, &mut session);
         cx.out
             .timers
             .disarm(session.keep_alive_at, Deadline::KeepAlive(conn));
@@ -199,13 +164,7 @@ impl Sessions {
             return self.end_feed(cx, conn, session);
         }
         let left = cx.channels.update(session.group, |channel| {
-            channel.members.remove(&session.member_key(conn));
-            channel.devices -= u32::from(session.device.is_some());
-            channel.members_with_token -= usize::from(session.numbering.is_some());
-            channel.members_with_stubs -= u32::from(session.gets_live_stubs());
-            if channel.members.is_empty() {
-                channel.hidden_before = 0;
-            }
+            channel.members.remove(&session.member(conn));
             channel.name.clone()
         });
         let Some(channel) = left else {
@@ -216,7 +175,7 @@ impl Sessions {
         }
         cx.out.notice(Notice::Left {
             conn,
-            uid: session.name(),
+            uid: session.uid,
             channel,
         });
         match session.newcomer {

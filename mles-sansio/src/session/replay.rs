@@ -4,14 +4,12 @@ use alloc::vec::Vec;
 use core::mem::take;
 
 use super::ext::live_stubs::Item;
-use super::ext::plan::{Outlook, Plan};
-use super::ext::watch;
+use super::ext::plan::Plan;
 use super::{Conn, DeliveryState, Session, Sessions};
 use crate::api::limits::REPLAY_BATCH;
 use crate::api::{ConnId, Frame, GroupId, Output, Record};
-use crate::channel::Form;
+use crate::channel::{Form, Replay};
 use crate::context::{Awaited, Context, Deadline, Work};
-use crate::wire::device;
 use crate::wire::header::Extensions;
 
 impl Sessions {
@@ -37,35 +35,13 @@ impl Sessions {
         seq_at_join: u64,
         extensions: Extensions,
     ) {
-        let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
-            return;
-        };
-        if session.feed.is_some() {
-            return self.start_feed_replay(cx, conn, extensions);
+        // A feed, or a replay that begins in the archive, continues by itself.
+        if let Some((plan, notices)) = self.plan_replay(cx, conn, seq_at_join, extensions) {
+            self.replay_window(cx, conn, plan, notices);
         }
-        let asked = extensions.device.as_ref().and_then(|it| it.owners.as_ref());
-        let owner_of = |uid: &str| self.access.rules.as_ref()?.owner(uid);
-        let owners = asked.map(|uids| device::owners_field(uids, owner_of)); // Y2.3
-        let (mut plan, token) = Plan::new(cx, session, seq_at_join, extensions);
-        plan.owners = owners.unwrap_or_default();
-        if let Some(token) = token {
-            let frames = Frame::text(token).into();
-            cx.out.emit(Output::Send { conn, frames }); // E1.1
-        }
-        let channel = plan.has_outlook().then(|| cx.channels.get(session.group));
-        let outlook = channel
-            .flatten()
-            .map(|it| plan.outlook(cx, it, conn, session));
-        let outlook: Outlook = outlook.unwrap_or_default();
-        // V4.3
-        if outlook.needs_archive {
-            return self.begin_catch_up(cx, conn, plan, outlook, None);
-        }
-        let notices = plan.greet(cx, (conn, session), &self.ended_senders, &outlook);
-        self.replay_window(cx, conn, plan, notices);
     }
 
-    /// Sends `prefix` and the window, and makes the session receive live messages.
+    /// Sends `prefix` and the window (the history in memory), and makes the session receive live messages.
     pub(super) fn replay_window(
         &mut self,
         cx: &mut Context,
@@ -74,40 +50,33 @@ impl Sessions {
         prefix: Vec<Frame>,
     ) {
         let deadline = cx.now.mono + cx.config.replay_timeout;
-        let (node, limit) = (cx.node_id, cx.config.history_limit);
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
-        let (group, may_read) = (session.group, session.rights().may_read());
-        let watched = plan.watch.zip(cx.channels.get(group));
-        let since = plan.since.as_ref();
-        let start = watched.and_then(|(last, it)| watch::replay_start(cx, it, last, since));
-        let form = |it: &Record| match plan.form(it, session, node) {
-            _ if start.is_some_and(|start| it.order() <= start) => Form::Omitted,
-            Form::Entry | Form::Stub(_) if !may_read => Form::Omitted, // A5.2
-            form @ (Form::Omitted | Form::Entry | Form::Receipt(_) | Form::Stub(_)) => form,
+        let group = session.group;
+        let replay = Replay {
+            conn,
+            deadline,
+            limit: cx.config.history_limit,
+            prefix,
+            has_token: session.numbering.is_some(),
         };
-        let is_plain = plan.is_plain(session);
-        let plain_form = |it: &Record| match plan.is_own(it, session, node) {
-            true => Form::Omitted,
-            false => Form::Entry,
+        let replay = if plan.is_plain(session) {
+            let form = |record: &Record| {
+                if plan.is_own(record, session, cx.node_id) {
+                    Form::Omitted
+                } else {
+                    Form::Entry
+                }
+            };
+            cx.channels
+                .update(group, |channel| channel.start_replay(replay, form))
+                .flatten()
+        } else {
+            plan.start_shaped_replay(cx, session, replay)
         };
-        let has_token = session.numbering.is_some();
-        let replay = cx.channels.update(group, |channel| match is_plain {
-            true => channel.start_replay(conn, (deadline, limit), prefix, false, plain_form),
-            false => channel.start_replay(conn, (deadline, limit), prefix, has_token, form),
-        });
-        if let Some(numbering) = &mut session.numbering {
-            numbering.during_wait = Vec::new();
-            let seen = |server| cx.channels.get(group)?.numbers_seen(node, server);
-            let ids = plan.since.iter().flat_map(|since| since.iter());
-            ids.filter(|id| seen(id.server).is_none_or(|(_, high)| high < id.number))
-                .for_each(|id| numbering.since.get_or_insert_default().add(id));
-        }
-        if let Some(device) = &mut session.device {
-            device.sent_early = Vec::new();
-        }
-        session.delivery = match replay.flatten() {
+        plan.finish(cx, session);
+        session.delivery = match replay {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);

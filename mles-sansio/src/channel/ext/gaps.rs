@@ -102,7 +102,7 @@ impl Comparison<'_> {
 
     /// Whether the archive may have messages for the client that the window lacks.
     pub(crate) fn needs_archive(&self) -> bool {
-        let is_before_window = self.floor.max(self.left_at()) < self.channel.known_from;
+        let is_before_window = self.floor.max(self.left_at()) < self.channel.archive.known_from;
         is_before_window || self.losses().next().is_some() || self.is_unplaced() // V4.3
     }
 
@@ -174,8 +174,8 @@ impl Comparison<'_> {
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
             || channel.history.losses.iter().any(|mark| mark.id() == id);
         let deletion = self.deletions.find(&channel.name, id);
-        let is_deleted =
-            deletion.is_some_and(|it| it.newest >= channel.known_from || self.remembers_losses);
+        let is_deleted = deletion
+            .is_some_and(|it| it.newest >= channel.archive.known_from || self.remembers_losses);
         (!is_seen && !is_deleted).then_some(id) // V2.3
     }
 
@@ -186,7 +186,7 @@ impl Comparison<'_> {
         let seen = channel.numbers_seen(self.own, id.server);
         let is_earlier = seen.is_some_and(|(low, _)| id.number < low) && self.has_a_message();
         let covers = |it: &EntryId| it.server == id.server && it.number >= id.number;
-        let is_known_above = channel.upstream_numbers.iter().any(covers);
+        let is_known_above = channel.archive.upstream_numbers.iter().any(covers);
         // The answer to its previous join has reported the gap, and nothing has happened since.
         let was_told = self.has_joined_here && channel.known_messages().next().is_none();
         (!is_earlier && !is_known_above && !was_told).then_some(id)
@@ -202,7 +202,7 @@ impl Comparison<'_> {
         let Some(since) = self.since else {
             return false;
         };
-        let starts_earlier = self.floor < self.channel.known_from;
+        let starts_earlier = self.floor < self.channel.archive.known_from;
         let is_stranger = !self.has_joined_before && starts_earlier; // V2.3
         if since.first().is_none() {
             return is_stranger && !self.has_last;
@@ -212,7 +212,8 @@ impl Comparison<'_> {
             seen.is_some_and(|(low, _)| id.number + 1 < low)
         };
         // An upstream with the extension would have reported the skipped messages as lost.
-        let trusts_losses = !self.channel.upstream_numbers.is_empty() && self.has_a_message();
+        let trusts_losses =
+            !self.channel.archive.upstream_numbers.is_empty() && self.has_a_message();
         let has_skips = !trusts_losses && since.iter().any(skips);
         self.unknown_id().is_some() || starts_earlier && has_skips // V2.3
     }
@@ -250,7 +251,7 @@ impl Channel {
         unix: u64,
     ) -> impl Iterator<Item = (Mark, bool)> {
         // A channel that has had no entry yet knows nothing before now.
-        let ts = self.known_from.min(unix).max(1);
+        let ts = self.archive.known_from.min(unix).max(1);
         let firsts = self
             .versions
             .firsts()

@@ -106,7 +106,7 @@ impl Losses {
 
     /// The same for a message that the window has dropped. Waiting members still get that message.
     #[inline]
-    pub(super) fn record_eviction(&mut self, mark: Mark) {
+    pub(crate) fn record_eviction(&mut self, mark: Mark) {
         match self
             .own
             .iter_mut()
@@ -151,7 +151,7 @@ impl Losses {
     }
 
     /// The channel has got its first waiting member, or has lost its last one.
-    pub(super) fn set_waiting(&mut self, is_waiting: bool) {
+    pub(crate) fn set_waiting(&mut self, is_waiting: bool) {
         self.despite_wait = is_waiting.then(|| {
             Box::new(Self {
                 own: self.own.clone(),

@@ -87,7 +87,7 @@ impl Channel {
                 });
             }
         }
-        self.survey = SurveyState::Done {
+        self.archive.survey = SurveyState::Done {
             created: survey.created,
             first_use: survey.oldest.unwrap_or(unix).min(unix),
         };
@@ -96,10 +96,10 @@ impl Channel {
     /// The time from which this node asks a peer for archived messages, before the retention
     /// applies. An upper end also wants what was sent below before it first saw the channel.
     pub(crate) fn archive_start(&self, is_upper_end: bool) -> Option<u64> {
-        let SurveyState::Done { created, first_use } = self.survey else {
+        let SurveyState::Done { created, first_use } = self.archive.survey else {
             return None;
         };
-        let first_use = first_use.min(self.known_from);
+        let first_use = first_use.min(self.archive.known_from);
         let start = match is_upper_end {
             true => first_use.min(created),
             false => first_use,

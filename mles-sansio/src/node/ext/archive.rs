@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::deletion::Cause;
 use crate::access::Rights;
-use crate::api::{ConnId, EntryId, GroupId, Now, Output, Record};
+use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
 use crate::history::log::DeletionLog;
 use crate::history::{
@@ -19,7 +19,7 @@ impl Node {
     pub(crate) fn handle_history(&mut self, input: Input) {
         match input {
             Input::Enable(retentions) => {
-                self.cx.retentions = Some(retentions);
+                self.cx.archive.retentions = Some(retentions);
                 self.cx.channels.forgotten.is_inherited = true;
             }
             Input::RestoreDeletion(deletion) => {
@@ -27,7 +27,7 @@ impl Node {
                 self.delete(deletion, Cause::Restored);
             }
             Input::Stamp(stamp) => self.cx.stamps.announced = Some(stamp),
-            Input::RestoreStamps(_) if self.cx.retentions.is_none() => {}
+            Input::RestoreStamps(_) if self.cx.archive.retentions.is_none() => {}
             Input::RestoreStamps(stored) => {
                 let cx = &mut self.cx;
                 cx.stamps
@@ -82,8 +82,8 @@ impl Node {
             Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
             Input::StoreFailed => self.cx.stamps.doubt_all(), // Z3.6
             Input::Describe(profile) => {
-                if self.cx.profile.as_ref() != Some(&profile) {
-                    self.cx.profile = Some(*profile);
+                if self.cx.archive.profile.as_ref() != Some(&profile) {
+                    self.cx.archive.profile = Some(*profile);
                     self.peering.links.queue_reports();
                 }
             }
@@ -99,9 +99,9 @@ impl Node {
                 links.offer(&self.cx, &channel, None, |_, _| true);
             }
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
-            Input::EnableReports => self.cx.reports_storage = true,
+            Input::EnableReports => self.cx.archive.reports_storage = true,
             Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),
-            Input::EnableFeeds => self.cx.serves_feeds = true,
+            Input::EnableFeeds => self.cx.archive.serves_feeds = true,
             Input::RestoreTime { trusted, newest } => {
                 let newest = newest.max(self.cx.channels.latest_date);
                 self.cx
@@ -137,7 +137,7 @@ impl Node {
             channel.history.losses.record_new(mark);
             let accepted = channel.versions.highest(loss.origin).unwrap_or(loss.seq);
             cx.stamps.reserve(loss.seq.saturating_sub(accepted));
-            (mark, channel.known_from <= loss.ts)
+            (mark, channel.archive.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
             cx.stamps.doubt(&loss.channel, loss.ts); // Z3.6
@@ -160,14 +160,17 @@ impl Node {
     /// Asks the archive for the window, unless it has been asked. The channel must have a member.
     pub(crate) fn refill(&mut self, group: GroupId) {
         let cx = &mut self.cx;
-        let channel = cx.channels.get(group).filter(|it| it.refill == Refill::Due);
+        let channel = cx
+            .channels
+            .get(group)
+            .filter(|it| it.archive.refill == Refill::Due);
         let (Some(keep), Some(channel)) = (cx.retention(group), channel) else {
             return;
         };
         let mut fetch = Fetch::with_purpose(Purpose::Refill(group), channel.name.clone());
         fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
         cx.channels
-            .update(group, |it| it.refill = Refill::Requested);
+            .update(group, |it| it.archive.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
     }
 
@@ -200,7 +203,9 @@ impl Node {
                 Refill::Done
             }
         };
-        self.cx.channels.update(group, |it| it.refill = next);
+        self.cx
+            .channels
+            .update(group, |it| it.archive.refill = next);
         if self.peering.links.is_synced(group) {
             self.sessions.end_waiting(&mut self.cx, &[group]);
         }
@@ -236,7 +241,7 @@ impl Node {
         let from = self
             .identify(now, &caller.without_feed(), Rights::Read)?
             .from;
-        let retentions = self.cx.retentions.as_ref();
+        let retentions = self.cx.archive.retentions.as_ref();
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
         let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));
         let channel = self.cx.channels.by_name(&caller.channel).into_iter();
@@ -277,6 +282,49 @@ impl Node {
     #[must_use]
     pub fn deletion_of(&self, channel: &str, id: EntryId) -> Option<&Deletion> {
         self.cx.deletions.find(channel, id)
+    }
+
+    /// Whether the archive has yet to supply the window of a channel (V4.4).
+    pub(crate) fn is_refilling(&self, group: GroupId) -> bool {
+        let channel = self.cx.channels.get(group);
+        channel.is_some_and(|channel| channel.archive.refill == Refill::Requested)
+    }
+
+    /// A channel has a new entry. That matters to a late restore, and to nodes below that ask for names (Z5).
+    #[inline]
+    pub(crate) fn note_accepted(&mut self, group: GroupId) {
+        self.cx.archive.has_accepted_any = true;
+        if self.peering.links.is_asked_for_names {
+            self.peering.links.note_entry(&self.cx, group);
+        }
+    }
+
+    /// Passes an entry to the runtime's store, if there is one. `link` is where the entry came from.
+    #[inline]
+    pub(crate) fn store(
+        &mut self,
+        group: GroupId,
+        record: Record,
+        stamp: u64,
+        stored: Option<(Name, Option<Name>)>,
+        link: Option<ConnId>,
+    ) {
+        let Some((channel, who)) = stored else {
+            return;
+        };
+        let cx = &mut self.cx;
+        self.peering
+            .links
+            .offer_entry(cx, (&channel, group), &record, link);
+        cx.store_time(true);
+        if stamp > record.ts && cx.stamps.are_stored() {
+            cx.emit_history(history::Output::Stamp(stamp));
+        }
+        cx.out.emit(Output::Store {
+            channel,
+            record,
+            who,
+        });
     }
 }
 

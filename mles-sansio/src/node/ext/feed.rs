@@ -2,6 +2,7 @@
 
 use crate::access::Refusal;
 use crate::api::{GroupId, Notice, Now, Output, Record};
+use crate::channel::Readers;
 use crate::feed::{self, List, NamesState};
 use crate::node::Node;
 use crate::publish::{Caller, Identity};
@@ -32,6 +33,19 @@ impl Node {
         let links = &self.peering.links;
         self.sessions
             .release_feeds(&mut self.cx, names, |group| links.is_synced(group));
+    }
+
+    #[inline]
+    pub(crate) fn send_to_observers(
+        &mut self,
+        group: GroupId,
+        record: &Record,
+        stamp: u64,
+        readers: Readers,
+    ) {
+        if readers.is_observed {
+            self.observe(group, record, stamp);
+        }
     }
 
     /// Passes an accepted entry to the feeds and the silence alarm of its channel.

@@ -5,7 +5,7 @@ use crate::api::{EntryId, Frame, Key, Name, Now};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
 use crate::node::Node;
-use crate::node::effects::Sender;
+use crate::node::deliver::Sender;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
 use crate::wire::header;
 
@@ -137,7 +137,7 @@ impl Node {
             let (uid, name) = (&sender.uid, &caller.channel);
             let channel = self.cx.channels.by_name(name);
             let is_announced = channel.is_some_and(|it| it.history.has_announcement(uid));
-            if let Some(&member) = channel.and_then(|it| it.members.get(uid)) {
+            if let Some(member) = channel.and_then(|it| it.members.sole(uid)) {
                 // Its replay would leave the message out as its own (W1.4).
                 self.sessions.end_wait(&mut self.cx, member); // Q3.2
             } else if caller.name.is_some() && !is_announced {
@@ -191,7 +191,7 @@ impl Node {
             let accepted =
                 channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)?;
             // Feeds get the message even if the history does not admit it.
-            let is_held = accepted.is_observed && channel.history.is_empty();
+            let is_held = accepted.readers.is_observed && channel.history.is_empty();
             channel.holds += u32::from(is_held);
             Ok((accepted, channel.seq, channel.last_ts, is_held))
         });

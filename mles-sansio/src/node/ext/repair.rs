@@ -27,11 +27,12 @@ impl Node {
 
     pub(super) fn enable_repair(&mut self, is_replica: bool) {
         let cx = &mut self.cx;
-        cx.repairs = cx
+        cx.archive.repairs = cx
+            .archive
             .retentions
             .as_ref()
             .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
-        cx.is_replica = is_replica && cx.repairs;
+        cx.archive.is_replica = is_replica && cx.archive.repairs;
     }
 
     pub(crate) fn store_copies(&mut self, link: ConnId, copies: Box<Copies>) {
@@ -129,10 +130,10 @@ impl Node {
         self.cx.channels.update(group, |channel| {
             if record.origin != own && !channel.has_accepted(own, record) {
                 let mark = Mark::of_entry(record, Noticed::Earlier);
-                channel.early_copies.record(mark);
+                channel.archive.early_copies.record(mark);
             }
-            if channel.refill == Refill::Done {
-                channel.refill = Refill::Due; // V4.4
+            if channel.archive.refill == Refill::Done {
+                channel.archive.refill = Refill::Due; // V4.4
             }
         });
         // A join that is under way may still deliver the message.
@@ -145,7 +146,7 @@ impl Node {
     pub(crate) fn count_copies(&mut self, group: GroupId) {
         let origins = self.cx.channels.origin_limit(group, &self.cx.config);
         self.cx.channels.update(group, |channel| {
-            for copy in core::mem::take(&mut channel.early_copies).own() {
+            for copy in core::mem::take(&mut channel.archive.early_copies).own() {
                 channel
                     .versions
                     .record(copy.origin, copy.seq, copy.ts, origins); // V5.6

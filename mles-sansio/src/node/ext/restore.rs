@@ -53,7 +53,7 @@ impl Node {
     }
 
     fn has_started(&self) -> bool {
-        self.cx.has_accepted_any || self.cx.stamps.are_stored()
+        self.cx.archive.has_accepted_any || self.cx.stamps.are_stored()
     }
 
     /// V2.5
@@ -98,7 +98,7 @@ impl Node {
     pub(crate) fn restore_record(&mut self, name: &Name, record: Record) {
         let cx = &self.cx;
         let is_read =
-            |channel: &Channel| channel.members_with_token > 0 || !channel.observers.is_empty();
+            |channel: &Channel| channel.members.with_token > 0 || !channel.observers.is_empty();
         let is_news = cx
             .channels
             .by_name(name)
@@ -106,7 +106,7 @@ impl Node {
                 is_read(channel) && !channel.has_accepted(cx.node_id, &record)
             });
         let is_news = is_news
-            && cx.retentions.is_some()
+            && cx.archive.retentions.is_some()
             && cx.deletions.find(name, record.id()).is_none()
             && !announces(&record.frame, &record.uid, name);
         let late = is_news.then(|| record.clone());
@@ -114,7 +114,7 @@ impl Node {
             .channels
             .by_name(name)
             .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
-        let is_foreign = cx.retentions.is_some() && record.origin != cx.node_id;
+        let is_foreign = cx.archive.retentions.is_some() && record.origin != cx.node_id;
         let noticed = match is_foreign && !is_known {
             true => self.noticed_in_store(name),
             false => Noticed::Earlier,
@@ -135,7 +135,7 @@ impl Node {
 
     /// What a store supplies after the first entry of this run is news to the clients of this run.
     fn noticed_in_store(&self, name: &str) -> Noticed {
-        match self.cx.has_accepted_any {
+        match self.cx.archive.has_accepted_any {
             true => Noticed::After(
                 self.cx
                     .channels

@@ -3,6 +3,7 @@
 use crate::api::GroupId;
 use crate::node::Node;
 use crate::publish::Identity;
+use crate::silence::Input;
 
 /// The sender of alarms.
 const UID: &str = "mles";
@@ -32,5 +33,11 @@ impl Node {
         while let Some(group) = self.silence.changed_channels.pop() {
             self.follow_use(group);
         }
+    }
+
+    pub(crate) fn handle_silence(&mut self, input: Input) {
+        self.silence.handle(&mut self.cx, input);
+        self.follow_watches();
+        self.peering.links.update_prefixes(&mut self.cx);
     }
 }

@@ -99,7 +99,7 @@ impl Links {
             true => locate_hole(cx, group, &entry),
             false => _ = self.check_skip(cx, (conn, group), entry.order()), // V5.4
         }
-        let was_lost = cx.repairs
+        let was_lost = cx.archive.repairs
             && cx
                 .channels
                 .get(group)
@@ -172,7 +172,7 @@ impl Links {
                 };
                 // S1.6: the bytes retained for a link are limited.
                 if link.retained_bytes > 0 && link.retained_bytes + entry.cost() > bound {
-                    let is_archived = sync.peer_start.is_some() && channel.survey.is_done();
+                    let is_archived = sync.peer_start.is_some() && channel.archive.survey.is_done();
                     cx.out.stats.link_dropped += u64::from(!is_archived);
                     if !announces(&entry.frame, &entry.uid, &channel.name) {
                         sync.add_loss(Mark::of_entry(entry, Noticed::Earlier), false); // V5.3

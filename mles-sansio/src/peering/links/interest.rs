@@ -83,7 +83,7 @@ impl Links {
             return;
         };
         let mut due_times: Vec<Instant> = channel.wanted_until.into_iter().collect();
-        if let SurveyState::Requested(deadline) = channel.survey {
+        if let SurveyState::Requested(deadline) = channel.archive.survey {
             due_times.push(deadline);
         }
         due_times.extend(self.matched_until(cx, group, channel));

@@ -146,7 +146,8 @@ impl Links {
         if link.deletions.is_some() {
             let ids = have.iter().map(|(origin, seq)| EntryId::new(*origin, *seq));
             let ids = ids.take(cx.config.peering.origins + 1).collect();
-            cx.channels.update(group, |it| it.upstream_numbers = ids);
+            cx.channels
+                .update(group, |it| it.archive.upstream_numbers = ids);
         }
         sync.peer_start = start;
         set_peer_versions(cx, group, sync, have);
@@ -293,7 +294,7 @@ fn set_peer_versions(
     let wants_archive = sync.peer_start.is_some();
     let has_archive = cx.local_retention(id).is_some_and(|it| it.keeps_older());
     cx.channels.update(id, |channel| {
-        let may_learn = wants_archive || has_archive && !channel.survey.is_done();
+        let may_learn = wants_archive || has_archive && !channel.archive.survey.is_done();
         // The history has no entries of an origin that the channel does not know, but an archive that
         // is not surveyed yet may have some.
         let known = |(origin, _): &&(NodeId, u64)| {

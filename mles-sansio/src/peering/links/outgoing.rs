@@ -247,7 +247,7 @@ impl Links {
             let correction = channel.date_correction(cx.now);
             self.correct_dates(cx, group, &correction); // S2.5
             cx.trust_clock(); // V8.4
-            if cx.config.store_history || cx.out.has_restored || cx.retentions.is_some() {
+            if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {
                 cx.out.emit(Output::CorrectDates(correction));
             }
             return;

@@ -171,7 +171,7 @@ impl Sessions {
         if session.feed.is_some() {
             return self.check_feed_again(cx, rules, conn);
         }
-        let (uid, channel) = (session.name(), &cx.channels.get(session.group)?.name);
+        let (uid, channel) = (session.uid.clone(), &cx.channels.get(session.group)?.name);
         let permit = match self.conns.get_mut(&conn)? {
             Conn::Joined(session) => &mut session.permit,
             Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,

@@ -63,14 +63,6 @@ impl Joiner {
 }
 
 impl Session {
-    /// Its key among the members of the channel.
-    pub(crate) fn member_key(&self, conn: ConnId) -> Name {
-        match self.device {
-            Some(_) => Channel::device_key(&self.uid, conn),
-            None => self.uid.clone(),
-        }
-    }
-
     /// Notes that a device's next message will have the sequence number after the channel's last.
     pub(crate) fn note_message(&mut self, channel: Option<&Channel>) {
         use DeliveryState::{AwaitHistory, CatchingUp};
@@ -84,8 +76,8 @@ impl Session {
 
 impl Sessions {
     /// The session of a device, if it has a token.
-    pub(crate) fn find_device(&self, channel: &Channel, uid: &str, id: &str) -> Option<ConnId> {
-        channel.sessions_of(uid).find(|conn| {
+    pub(crate) fn find_device(&self, channel: &Channel, uid: &Name, id: &str) -> Option<ConnId> {
+        channel.members.sessions_of(uid).find(|conn| {
             let device = self
                 .session(*conn)
                 .and_then(|session| session.device.as_ref());

@@ -206,20 +206,20 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         group: GroupId,
-        joiner: Joiner,
+        mut joiner: Joiner,
         (awaited, state): (Vec<GroupId>, NamesState),
     ) {
-        let (conn, names) = (joiner.conn, (group, joiner.session_uid()));
+        let conn = joiner.conn;
         let waits = !awaited.is_empty() || state == NamesState::Pending; // Z5.6
         let feed = Feed {
             names: state,
             has_waited: waits,
             scope: joiner.scope(),
-            list: joiner.channel,
+            list: joiner.channel.clone(),
             opened: cx.now.unix,
             awaited,
         };
-        let mut session = Session::new(cx, conn, names, joiner.source, joiner.permit);
+        let mut session = Session::new(cx, group, &mut joiner);
         (session.is_watcher, session.feed) = (true, Some(Box::new(feed)));
         self.feeds.waiting.extend(waits.then_some(conn));
         self.admit(cx, (conn, session), waits, 0, joiner.extensions);
@@ -267,7 +267,7 @@ impl Sessions {
             List::parse(&feed.list).ok()?,
             permit.map(|it| it.who().clone()),
         );
-        match rules.decide_feed(key.as_ref(), &session.name(), &list, cx.now.unix) {
+        match rules.decide_feed(key.as_ref(), &session.uid, &list, cx.now.unix) {
             // Z1.4
             Ok((_, scope)) if scope != feed.scope => self.close(cx, conn, Closing::Restarting),
             Ok((grant, _)) => {
@@ -288,7 +288,7 @@ impl Sessions {
         conn: ConnId,
         session: Session,
     ) -> Option<Effect> {
-        let (uid, feed) = (session.name(), session.feed?);
+        let (uid, feed) = (session.uid.clone(), session.feed?);
         let channel = feed.list;
         cx.out.notice(Notice::Left { conn, uid, channel });
         self.feeds.waiting.remove(&conn);

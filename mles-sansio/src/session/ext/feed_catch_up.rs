@@ -66,7 +66,7 @@ impl FeedProgress {
         let mut fetch = Fetch::with_purpose(Purpose::CatchUp(conn), Name::default());
         fetch.feed = Some(Box::new(FeedFetch {
             scope: feed.scope.clone(),
-            retentions: cx.retentions.clone().unwrap_or_default(),
+            retentions: cx.archive.retentions.clone().unwrap_or_default(),
             now: cx.now.unix,
             head: cx.stamps.head(),
             start: self.archive_start.clone(),

@@ -36,7 +36,7 @@ pub(super) fn locate(
     if !stamps.are_stored() || cursor.is_time() {
         // Without a store, an earlier run has taken its messages with it. Peers supply them in another order.
         let is_gone = found.is_none() && from < cx.wall_clock.started && !cx.config.store_history;
-        let is_of_run = from >= cx.wall_clock.started + cx.peer_lead;
+        let is_of_run = from >= cx.wall_clock.started + cx.archive.peer_lead;
         let exact =
             found.filter(|start| is_of_run || start.from == from && cx.config.store_history);
         return (exact.or(by_date), is_gone || !is_plausible);

@@ -49,10 +49,11 @@ impl Feed {
     /// Whether the archive may contain one of the feed's channels.
     fn may_read_archive(&self, cx: &Context) -> bool {
         let has_archive = cx
+            .archive
             .retentions
             .as_ref()
             .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
-        cx.serves_feeds && has_archive && self.scope.has_prefix()
+        cx.archive.serves_feeds && has_archive && self.scope.has_prefix()
             || self
                 .scope
                 .exact_names()
@@ -164,7 +165,11 @@ impl Feed {
         };
         let was_forgotten = forgotten.recent.iter().any(|channel| {
             let (name, lost) = (&channel.name, &channel.lost);
-            let keep = cx.retentions.as_ref().and_then(|rules| rules.kept(name));
+            let keep = cx
+                .archive
+                .retentions
+                .as_ref()
+                .and_then(|rules| rules.kept(name));
             let is_kept = keep.is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
             self.may_read(name, lost.ts)
                 && (is_kept || !lost.has_expired)

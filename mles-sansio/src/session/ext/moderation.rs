@@ -44,7 +44,7 @@ impl Sessions {
             Some(SessionInfo {
                 conn,
                 who: session.permit.as_ref().map(|it| it.who().clone()),
-                uid: session.name(),
+                uid: session.uid.clone(),
                 channel: match &session.feed {
                     Some(feed) => feed.list.clone(),
                     None => cx.channels.get(session.group)?.name.clone(),

@@ -18,7 +18,7 @@ impl Sessions {
     /// Tells the members that messages up to this time will never arrive.
     pub(crate) fn report_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
         let channel = cx.channels.get(group).into_iter();
-        for &conn in channel.flat_map(|it| it.members.values()) {
+        for conn in channel.flat_map(|it| it.members.iter()) {
             self.note_gap_in_catch_up(conn, ts);
         }
         send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
@@ -162,7 +162,7 @@ impl Sessions {
         mut frames_for: impl FnMut(ConnId, &Session) -> Option<Frames>,
     ) {
         let channel = cx.channels.get(group).into_iter();
-        for &conn in channel.flat_map(|it| it.members.values()) {
+        for conn in channel.flat_map(|it| it.members.iter()) {
             if let Some(frames) = self.session(conn).and_then(|it| frames_for(conn, it)) {
                 cx.out.emit(Output::Send { conn, frames });
             }

@@ -68,7 +68,7 @@ impl Plan {
         let reporting = extensions
             .entries
             .as_ref()
-            .filter(|entries| entries.wants_reports && cx.reports_storage);
+            .filter(|entries| entries.wants_reports && cx.archive.reports_storage);
         let reporting = reporting.filter(|_| cx.local_retention(session.group).is_some()); // V7.1
         let reports = reporting
             .and_then(|entries| entries.sent)
@@ -136,7 +136,7 @@ impl Plan {
         let is_of = |device: &Device| self.is_of_device(record, device);
         record.origin == node
             && record.seq > self.seq_at_join
-            && record.uid == session.uid
+            && session.has_uid(&record.uid)
             && session.device.as_deref().is_none_or(is_of)
     }
 
@@ -185,7 +185,9 @@ impl Plan {
         channel: &'a Channel,
         session: &Session,
     ) -> Comparison<'a> {
-        let mut own = channel.known_entries().filter(|it| it.uid == session.uid);
+        let mut own = channel
+            .known_entries()
+            .filter(|it| session.has_uid(&it.uid));
         let is_earlier_join = |it: &&Record| {
             !self.is_own(it, session, cx.node_id) && announces(&it.frame, &it.uid, &channel.name)
         };
@@ -201,6 +203,7 @@ impl Plan {
             expired_before: self.expired_before,
             remembers_losses: cx.config.store_history
                 && cx
+                    .archive
                     .links_report_losses
                     .unwrap_or(!cx.config.peering.takes_peers())
                 && cx.channels.forgotten.is_inherited
@@ -260,7 +263,7 @@ impl Plan {
             false => {
                 let losses = channel.history.losses.iter().map(|it| it.ts + 1);
                 let complete_from = losses
-                    .chain(has_archive.then_some(channel.known_from))
+                    .chain(has_archive.then_some(channel.archive.known_from))
                     .max();
                 let oldest = times.first().copied().unwrap_or(after_all);
                 let start = floor.max(oldest.min(complete_from.unwrap_or(0)));

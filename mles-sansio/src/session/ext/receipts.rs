@@ -115,7 +115,7 @@ impl Sessions {
             return numbering(conn).map(|_| conn);
         }
         let sender = Some(record.sent?.sender);
-        let mut sessions = cx.channels.get(group)?.sessions_of(&record.uid);
+        let mut sessions = cx.channels.get(group)?.members.sessions_of(&record.uid);
         sessions.find(|conn| numbering(*conn).is_some_and(|it| it.sender == sender)) // E3.4
     }
 

@@ -1,6 +1,5 @@
 //! Watchers: members that only read, are not announced and take no uid (spec: Q4).
 
-use alloc::format;
 use alloc::vec::Vec;
 
 use crate::api::{EntryId, Name, NodeId, Record};
@@ -14,23 +13,13 @@ impl Joiner {
     pub(crate) fn is_watcher(&self) -> bool {
         self.extensions.watch.is_some()
     }
-
-    /// The uid of its session. That of a watcher is not a valid uid (H1.9), so nobody can claim it.
-    pub(crate) fn session_uid(&self) -> Name {
-        match self.is_watcher() {
-            true => format!("{}\0{}", self.uid, self.conn.0).into(), // Q4.1
-            false => self.uid.clone(),
-        }
-    }
 }
 
 impl Session {
-    /// The uid of its header.
-    pub(crate) fn name(&self) -> Name {
-        match self.uid.split_once('\0').filter(|_| self.is_watcher) {
-            Some((uid, _)) => uid.into(),
-            None => self.uid.clone(),
-        }
+    /// A watcher takes no uid, so no entry is its own.
+    #[inline]
+    pub(super) fn has_uid(&self, uid: &Name) -> bool {
+        !self.is_watcher && self.uid == *uid
     }
 }
 

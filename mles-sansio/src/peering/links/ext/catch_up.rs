@@ -101,7 +101,7 @@ impl Links {
         }
         let (sync, channel) = (link.channels.get_mut(&group)?, cx.channels.get(group)?);
         match sync.source {
-            Source::Window if channel.survey.is_done() && sync.has_loss_after_start() => {
+            Source::Window if channel.archive.survey.is_done() && sync.has_loss_after_start() => {
                 sync.source = Source::Archive; // V5.7
                 link.catch_ups.waiting.push_back((group, cx.now.mono));
             }

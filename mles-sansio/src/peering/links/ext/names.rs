@@ -124,9 +124,10 @@ impl Links {
             .upstream_link()
             .is_some_and(|it| it.node_id.is_backbone());
         let retentions = cx
+            .archive
             .retentions
             .iter()
-            .filter(|it| (has_database || cx.is_replica) && !it.is_remote()); // V9.9
+            .filter(|it| (has_database || cx.archive.is_replica) && !it.is_remote()); // V9.9
         let kept = retentions.flat_map(|it| it.iter());
         let kept = kept.filter(|(_, retention)| *retention != Retention::Off);
         all.extend(kept.map(|(Channels::One(start) | Channels::Prefix(start), _)| start));
@@ -229,11 +230,12 @@ impl Links {
     }
 
     fn join_found(&mut self, cx: &mut Context, name: &Name) {
-        let follows_all = cx.is_replica
+        let follows_all = cx.archive.is_replica
             || self
                 .upstream_link()
                 .is_some_and(|link| link.repair.is_none());
         let retentions = cx
+            .archive
             .retentions
             .as_ref()
             .filter(|it| follows_all && !it.is_remote());

@@ -387,7 +387,7 @@ impl Links {
         conn: ConnId,
         fetched: Fetched,
     ) {
-        let takes_all = cx.is_replica || self.upstream != Some(conn); // V9.3
+        let takes_all = cx.archive.is_replica || self.upstream != Some(conn); // V9.3
         let takes = |name: &str| {
             takes_all
                 || cx
@@ -474,13 +474,16 @@ impl ChannelSync {
 }
 
 pub(crate) fn kept(cx: &Context, channel: &str) -> Option<Retention> {
-    cx.retentions.as_ref()?.kept(channel)
+    cx.archive.retentions.as_ref()?.kept(channel)
 }
 
 /// Passes a query to the own archive.
 fn request(cx: &mut Context, conn: ConnId, channel: &Name, query: Query) -> FetchId {
-    cx.repair_requests += 1;
-    let mut fetch = Fetch::with_purpose(Purpose::Repair(conn, cx.repair_requests), channel.clone());
+    cx.archive.repair_requests += 1;
+    let mut fetch = Fetch::with_purpose(
+        Purpose::Repair(conn, cx.archive.repair_requests),
+        channel.clone(),
+    );
     fetch.expired_before = kept(cx, channel).map_or(0, |keep| keep.expired_before(cx.now.unix));
     fetch.repair = Some(Box::new(query));
     let id = fetch.id;

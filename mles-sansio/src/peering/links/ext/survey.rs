@@ -34,7 +34,7 @@ impl Links {
         let (Some(link), Some(keep), Some(channel)) = (link, keep, cx.channels.get(group)) else {
             return Ok(None);
         };
-        match channel.survey {
+        match channel.archive.survey {
             SurveyState::Due => {
                 let deadline = cx.now.mono + SURVEY_TIMEOUT;
                 let mut fetch = Fetch::with_purpose(Purpose::Survey(group), channel.name.clone());
@@ -46,7 +46,8 @@ impl Links {
                 }
                 cx.emit_history(Output::Fetch(Box::new(fetch)));
                 let requested = SurveyState::Requested(deadline);
-                cx.channels.update(group, |it| it.survey = requested);
+                cx.channels
+                    .update(group, |it| it.archive.survey = requested);
                 self.rechecks.add(deadline, Recheck::Channel(group));
                 Err(Surveying)
             }
@@ -54,7 +55,8 @@ impl Links {
             SurveyState::Requested(_) => Ok(None),
             SurveyState::Failed => {
                 // The next join tries again.
-                cx.channels.update(group, |it| it.survey = SurveyState::Due);
+                cx.channels
+                    .update(group, |it| it.archive.survey = SurveyState::Due);
                 Ok(None)
             }
             SurveyState::Done { .. } => {
@@ -74,9 +76,10 @@ impl Links {
         let links = self.by_conn.iter();
         let joined = links.flat_map(|(conn, link)| link.channels.keys().map(|it| (*conn, *it)));
         for (conn, group) in Vec::from_iter(joined) {
-            let state = cx.channels.get(group).map(|channel| channel.survey);
+            let state = cx.channels.get(group).map(|channel| channel.archive.survey);
             if let Some(SurveyState::Due | SurveyState::Failed) = state {
-                cx.channels.update(group, |it| it.survey = SurveyState::Due);
+                cx.channels
+                    .update(group, |it| it.archive.survey = SurveyState::Due);
                 _ = self.prepare_start(cx, (conn, group), false);
             }
         }
@@ -88,7 +91,7 @@ impl Links {
         let node = (cx.node_id, origins, cx.now.unix);
         cx.channels.update(group, |channel| match it {
             Some(survey) => channel.apply_survey(survey, &cx.deletions, node),
-            None => channel.survey = SurveyState::Failed,
+            None => channel.archive.survey = SurveyState::Failed,
         });
         // A link may have joined without the survey, after its deadline.
         for conn in cx.channels.get(group).map_or(&[][..], |it| &it.links) {

@@ -113,7 +113,7 @@ impl Repair {
         Some(Report {
             asker: self.asker.rounds.findings.as_ref()?.report(),
             supplier: self.supplier.changes.as_ref()?.report(cx.now),
-            profile: cx.profile.clone()?,
+            profile: cx.archive.profile.clone()?,
         })
     }
 

@@ -71,8 +71,8 @@ impl Supplier {
             Request::Changes(after) => {
                 let changes = self.changes.as_mut().ok_or(Violation::LinkFrame)?; // V10.1
                 if after.is_empty() {
-                    cx.repair_requests += 1;
-                    changes.begin_list(cx.repair_requests, cx.now); // V10.2
+                    cx.archive.repair_requests += 1;
+                    changes.begin_list(cx.archive.repair_requests, cx.now); // V10.2
                 }
                 State::Listed(
                     changes
@@ -86,7 +86,7 @@ impl Supplier {
                 if after.is_empty() {
                     self.offered.clear();
                 }
-                let query = Query::Names(cx.retentions.clone().unwrap_or_default());
+                let query = Query::Names(cx.archive.retentions.clone().unwrap_or_default());
                 State::Reading(request(cx, conn, &after, query), Name::default())
             }
             // V9.14: the archive may still contain a channel that is no longer kept, but does not serve it.

@@ -18,8 +18,6 @@ use crate::api::{
 };
 use crate::channel::accept::Accepted;
 use crate::context::{ConnEvent, Context, Deadline, Work};
-use crate::history::wire::{HistoryFrame, start_of};
-use crate::wire::repair_frame::RepairFrame;
 
 mod dialer;
 mod handshake;
@@ -34,7 +32,6 @@ use dialer::{Dialer, Situation};
 pub(crate) use links::Effect;
 use links::Links;
 use links::link::Link;
-use prefixes::PrefixFrame;
 use wire::LinkFrame;
 
 /// Limit on the nodes of a path (R1.7).
@@ -131,8 +128,8 @@ impl Peering {
         if link.incoming_parts.is_awaited {
             return link.incoming_parts.add(frame); // V10.6
         }
-        let Some((parsed, sent)) = wire::parse_with_sent(frame) else {
-            return self.handle_extension_frame(cx, conn, frame);
+        let Some((parsed, fields)) = wire::parse_all(frame) else {
+            return self.links.handle_extension_frame(cx, conn, frame);
         };
         let sender = match &parsed {
             LinkFrame::Message(_) => link.node_id,
@@ -146,13 +143,13 @@ impl Peering {
             return Err(Violation::LinkUid); // F1.4
         }
         match parsed {
-            LinkFrame::Message(label) => link.awaited_payload = Some((label, sent)),
+            LinkFrame::Message(label) => link.awaited_payload = Some((label, fields.sent)),
             LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
             LinkFrame::Join { channel, have, .. } => {
-                let start = link.deletions.and_then(|_| start_of(frame)); // V5.6
+                let start = link.deletions.and(fields.start); // V5.6
                 let join = (&channel, &have[..], start);
                 match self.links.upstream == Some(conn) {
                     true => self.links.handle_join_reply(cx, conn, join)?,
@@ -163,38 +160,6 @@ impl Peering {
             LinkFrame::Leave { channel, .. } => self.links.handle_leave(cx, conn, &channel)?,
         }
         Ok(())
-    }
-
-    /// Handles a frame that is valid only if both handshakes have announced its extension.
-    fn handle_extension_frame(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        frame: &Frame,
-    ) -> Result<(), Violation> {
-        let Some(link) = self.links.by_conn.get(&conn) else {
-            return Ok(());
-        };
-        let check = |sender| {
-            (sender == link.node_id)
-                .then_some(())
-                .ok_or(Violation::LinkUid)
-        };
-        let history = HistoryFrame::parse(frame).filter(|_| link.deletions.is_some()); // V5.1
-        if let Some((sender, parsed)) = history {
-            check(sender)?;
-            self.links.handle_history_frame(cx, conn, parsed);
-            return Ok(());
-        }
-        if let Some((sender, parsed)) = link.repair.as_ref().and_then(|_| RepairFrame::parse(frame))
-        {
-            check(sender)?;
-            return self.links.handle_repair_frame(cx, conn, parsed);
-        }
-        let parsed = PrefixFrame::parse(frame).filter(|_| link.names.is_some()); // Z5.1
-        let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
-        check(sender)?;
-        self.links.handle_prefix_frame(cx, conn, parsed)
     }
 
     /// The oldest effect of the calls so far.

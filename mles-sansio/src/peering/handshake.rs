@@ -3,23 +3,23 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::links::ext::history::DeletionSync;
-use super::links::ext::parts::OutgoingParts;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
 use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
     Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Trouble, Violation,
 };
 use crate::context::{Context, Deadline};
-use crate::history::wire::{has_history, with_history};
 use crate::wire::auth;
-use crate::wire::link_frame::{self, Handshake, LinkFrame};
-use crate::wire::prefix_frame::{has_prefixes, with_prefixes};
-use crate::wire::repair_frame::replica::{role_of, with_role};
-use crate::wire::repair_frame::{has_repair, with_repair};
+use crate::wire::link_frame::{self, ExtensionFields, Handshake, LinkFrame, Offers};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
+
+/// The handshake of the other end, with the extensions that it announces.
+struct Hello {
+    handshake: Handshake,
+    offers: Offers,
+}
 
 impl Peering {
     /// Handles the handshake of a peer that dialed this node (O1.3).
@@ -30,10 +30,11 @@ impl Peering {
         peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
     ) {
-        let (handshake, nonces, source) = match self.check_opening(cx, peer_upgrade, frame) {
-            Ok(good) => good,
-            Err(violation) => return cx.out.close_for_violation(conn, violation),
-        };
+        let (Hello { handshake, offers }, nonces, source) =
+            match self.check_opening(cx, peer_upgrade, frame) {
+                Ok(good) => good,
+                Err(violation) => return cx.out.close_for_violation(conn, violation),
+            };
         self.send_handshake(cx, conn, nonces, false);
         if handshake.probe {
             return cx.out.close(conn, Closing::Unneeded); // O1.10
@@ -47,7 +48,7 @@ impl Peering {
         for stale in stale {
             self.close_for_violation(cx, stale, Violation::LinkReplaced); // O1.6
         }
-        self.open_link(cx, conn, (&handshake, frame), None, source);
+        self.open_link(cx, conn, &handshake, offers, None, source);
     }
 
     fn check_opening(
@@ -55,12 +56,13 @@ impl Peering {
         cx: &mut Context,
         peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
-    ) -> Result<(Handshake, Nonces, Source), Violation> {
+    ) -> Result<(Hello, Nonces, Source), Violation> {
         if !cx.config.peering.takes_peers() {
             return Err(Violation::PeerRefused); // H4.3
         }
         let (nonces, source) = peer_upgrade.ok_or(Violation::PeerWithoutNonce)?; // O1.1
-        let handshake = self.check_handshake(cx, nonces, frame)?;
+        let hello = self.check_handshake(cx, nonces, frame)?;
+        let handshake = &hello.handshake;
         // R1.1: a link from a node above this one would close a ring.
         if self.path.contains(&handshake.uid) {
             // R1.6: a probe does not imply that the path is outdated.
@@ -74,7 +76,7 @@ impl Peering {
         if !handshake.probe && self.links.by_conn.len() - replaced >= cx.config.peering.links {
             return Err(Violation::TooManyLinks); // O1.9
         }
-        Ok((handshake, nonces, source))
+        Ok((hello, nonces, source))
     }
 
     /// The checks of both ends (O1.4, O1.7, R1.1, R1.7), in the order of O1.11.
@@ -83,8 +85,8 @@ impl Peering {
         cx: &Context,
         nonces: Nonces,
         frame: &Frame,
-    ) -> Result<Handshake, Violation> {
-        let Some(LinkFrame::Handshake(handshake)) = link_frame::parse(frame) else {
+    ) -> Result<Hello, Violation> {
+        let Some((LinkFrame::Handshake(handshake), fields)) = link_frame::parse_all(frame) else {
             return Err(Violation::LinkFrame);
         };
         let (uid, channel) = (format!("{}", handshake.uid), &handshake.channel);
@@ -102,7 +104,8 @@ impl Peering {
         if handshake.path.len() > PATH_MAX {
             return Err(Violation::PathTooLong);
         }
-        Ok(handshake)
+        let offers = fields.offers;
+        Ok(Hello { handshake, offers })
     }
 
     fn send_handshake(&self, cx: &mut Context, conn: ConnId, nonces: Nonces, probe: bool) {
@@ -117,18 +120,11 @@ impl Peering {
             max: cx.config.peering.max_payload,
             probe,
         };
-        let frame = LinkFrame::Handshake(handshake).compose();
-        let frame = match cx.archive.profile {
-            Some(_) if cx.archive.repairs && offers_history(cx) && !probe => {
-                with_role(&frame, cx.archive.is_replica)
-            } // V10.1
-            Some(_) | None => frame,
-        };
-        let frames = match offers_history(cx) && !probe {
-            true if cx.archive.repairs => with_repair(&with_prefixes(&with_history(&frame))).into(), // V9.1
-            true => with_prefixes(&with_history(&frame)).into(),
-            false => frame.into(),
-        };
+        let mut fields = ExtensionFields::default();
+        if !probe {
+            fields.offers = Offers::of_node(cx);
+        }
+        let frames = LinkFrame::Handshake(handshake).compose_with(fields).into();
         cx.out.emit(Output::Send { conn, frames });
     }
 
@@ -165,8 +161,8 @@ impl Peering {
         frame: &Frame,
     ) {
         let (conn, peer, probe) = (dialed.conn, dialed.peer, dialed.probe);
-        let handshake = match self.check_handshake(cx, dialed.nonces, frame) {
-            Ok(handshake) => handshake,
+        let Hello { handshake, offers } = match self.check_handshake(cx, dialed.nonces, frame) {
+            Ok(hello) => hello,
             Err(violation) => {
                 self.dialer
                     .report(&mut cx.out, peer, Trouble::Violated(violation));
@@ -201,7 +197,7 @@ impl Peering {
         }
         self.end_handshake(cx, conn);
         self.dialer.dial_succeeded(&mut self.situation(cx), peer);
-        self.open_link(cx, conn, (&handshake, frame), Some(peer), dialed.source);
+        self.open_link(cx, conn, &handshake, offers, Some(peer), dialed.source);
         if end == Some(LinkEnd::Upper) {
             self.turn_link(cx, conn); // G2.2
             return self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
@@ -214,25 +210,15 @@ impl Peering {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        (handshake, frame): (&Handshake, &Frame),
+        handshake: &Handshake,
+        offers: Offers,
         peer: Option<PeerId>,
         source: Source,
     ) {
         let upstream = peer.is_some();
         let wake = cx.now.mono + cx.config.peering.ping_interval;
         cx.out.timers.arm(wake, Deadline::KeepAlive(conn));
-        cx.archive.peer_lead = cx
-            .archive
-            .peer_lead
-            .max(handshake.ts.saturating_sub(cx.now.unix));
-        let shares_history = offers_history(cx) && has_history(frame);
-        *cx.archive.links_report_losses.get_or_insert(true) &= shares_history;
-        let repairs = shares_history && cx.archive.repairs && has_repair(frame);
-        // V10.1
-        let peer_is_replica = role_of(frame).filter(|is_replica| {
-            repairs && cx.archive.profile.is_some() && (*is_replica || cx.archive.is_replica)
-        });
-        let link = Link {
+        let mut link = Link {
             node_id: handshake.uid,
             dialed_peer: peer,
             peer_in_notices: peer,
@@ -259,14 +245,15 @@ impl Peering {
             scan: None,
             writing: false,
             retained_bytes: 0,
-            deletions: shares_history.then(|| DeletionSync::new(cx)),
-            names: (offers_history(cx) && has_prefixes(frame)).then(Default::default),
-            repair: repairs.then(|| self.links.open_repair(cx, handshake.uid, peer_is_replica)),
-            outgoing_parts: OutgoingParts::new(cx, peer_is_replica.is_some()),
+            deletions: None,
+            names: None,
+            repair: None,
+            outgoing_parts: Default::default(),
             incoming_parts: Default::default(),
             catch_ups: Default::default(),
             pause: Default::default(),
         };
+        self.links.start_extensions(cx, &mut link, offers);
         if link.has_work() {
             self.links.pending.insert(conn);
         }
@@ -283,9 +270,4 @@ impl Peering {
             source,
         });
     }
-}
-
-/// Whether this node exchanges deletions, losses and the names of channels with its peers.
-fn offers_history(cx: &Context) -> bool {
-    cx.archive.retentions.is_some() && !cx.config.peering.open // V5.1
 }

@@ -6,7 +6,6 @@
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
-use core::hash::{Hash, Hasher};
 
 use crate::api::{ConnId, GroupId, Instant, NodeId};
 use crate::context::Context;
@@ -17,6 +16,7 @@ mod channel_sync;
 pub(crate) mod ext;
 mod incoming;
 mod interest;
+mod invariants;
 mod join;
 pub(super) mod link;
 mod outgoing;
@@ -39,6 +39,9 @@ pub(crate) struct Links {
     rechecks: RecheckQueue,
     /// When the recheck timer is due, if it is armed.
     recheck_armed: Option<Instant>,
+    pub(super) effects: VecDeque<Effect>,
+
+    // Extensions
     /// The prefixes that this node needs from its upstream, for itself and the nodes below (Z5.2).
     prefixes: Prefixes,
     /// Whether a node below has asked for a prefix.
@@ -47,7 +50,6 @@ pub(crate) struct Links {
     has_failed_survey: bool,
     backlog: Backlog,
     former_peers: ext::repair::FormerPeers,
-    pub(super) effects: VecDeque<Effect>,
 }
 
 /// What the other parts of the node have to know.
@@ -59,6 +61,8 @@ pub(crate) enum Effect {
     Synced(GroupId),
     /// No channel can get history from an upstream any more.
     UpstreamLost,
+
+    // Extensions
     /// The upstream has named the channels of all prefixes, or can't do that.
     NamesSettled,
     LinkOpened,
@@ -123,39 +127,5 @@ impl Links {
 
     pub(super) fn upstream_mut(&mut self) -> Option<(ConnId, &mut Link)> {
         Some((self.upstream?, self.by_conn.get_mut(&self.upstream?)?))
-    }
-
-    /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
-    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (self.upstream, &self.pending, &self.prefixes, self.backlog).hash(state);
-        self.by_conn.len().hash(state);
-        for (conn, link) in &self.by_conn {
-            conn.hash(state);
-            link.hash(now, state);
-        }
-        self.has_failed_survey.hash(state);
-        self.former_peers.hash(now, state);
-        self.stale_channels.len().hash(state);
-        for (conn, channels) in &self.stale_channels {
-            conn.hash(state);
-            channels.keys().for_each(|group| group.hash(state));
-        }
-        for (at, recheck) in self.rechecks.iter() {
-            (at.micros_since(now), recheck).hash(state);
-        }
-    }
-
-    /// Panics if an invariant is violated. Returns the number of timers that have to be armed.
-    #[cfg(debug_assertions)]
-    pub(super) fn check(&self, config: &crate::api::PeeringConfig) -> usize {
-        assert!(self.effects.is_empty(), "invariant 13: peering");
-        let mut timers = usize::from(self.recheck_armed.is_some());
-        for (conn, link) in &self.by_conn {
-            timers += 1 + usize::from(link.is_turning());
-            let turning = link.is_turning() && self.upstream == Some(*conn);
-            assert!(!turning, "invariant 6: upstream");
-            link.check(config);
-        }
-        timers
     }
 }

@@ -72,17 +72,6 @@ pub fn with_history(handshake: &Frame) -> Frame {
     with_field(handshake, r#""history":1"#)
 }
 
-/// Adds `start` to a join or to its reply (V5.6).
-pub(crate) fn with_start(join: &Frame, start: u64) -> Frame {
-    with_field(join, &format!(r#""start":{start}"#))
-}
-
-/// The field `start` of a join or of its reply (V5.6).
-pub(crate) fn start_of(join: &Frame) -> Option<u64> {
-    let [start] = json::members(text_of(join)?, ["start"]).ok()?;
-    start?.into_number()
-}
-
 pub(super) fn with_field(frame: &Frame, field: &str) -> Frame {
     let fields = frame.payload.strip_suffix(b"}").unwrap_or_default();
     Frame::text([fields, b",", field.as_bytes(), b"}"].concat())

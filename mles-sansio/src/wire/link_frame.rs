@@ -6,10 +6,13 @@ use crate::api::{Name, NodeId};
 use crate::wire::auth::Auth;
 
 mod compose;
+mod ext;
 mod parse;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use ext::{ExtensionFields, Offers};
+pub(crate) use parse::parse_all;
 pub use parse::{hex128, parse, parse_with_sent};
 
 /// Size limit of a header frame on a link, in bytes of payload (F1.1).

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 
 use super::header::HEADER_MAX;
-use super::history_frame::{text_of, with_field};
+use super::history_frame::text_of;
 use super::json::{self, Value};
 use super::link_frame::hex128;
 use super::prefix_frame::{parse_names, write_names};
@@ -224,16 +224,6 @@ pub(crate) fn digest_of(inventory: &Inventory) -> u128 {
     ];
     let hash = hmac_sha256::Hash::hash(lines.join("\n").as_bytes());
     u128::from_be_bytes(core::array::from_fn(|index| hash[index]))
-}
-
-pub(crate) fn with_repair(handshake: &Frame) -> Frame {
-    with_field(handshake, r#""repair":1"#)
-}
-
-/// Whether a handshake has `"repair":1`, or a higher number (V9.1).
-pub(crate) fn has_repair(handshake: &Frame) -> bool {
-    let fields = text_of(handshake).and_then(|text| json::members(text, ["repair"]).ok());
-    fields.and_then(|[version]| version?.into_number()) >= Some(1)
 }
 
 fn channels_field(names: &[Name]) -> String {

@@ -5,7 +5,7 @@ use core::hash::{Hash, Hasher};
 
 use super::losses::{Losses, Mark};
 use super::survey::SurveyState;
-use crate::api::{Config, EntryId, Instant, Record};
+use crate::api::{Config, Entry, EntryId, Instant, NodeId, Record};
 use crate::channel::{Channel, DateCorrection};
 use crate::history::IdRange;
 use crate::history::stamps::{Change, Stamps};
@@ -111,5 +111,12 @@ impl Channel {
         stamps.raise(record.ts);
         // Only the last message of a loss has a known stamp.
         record.ts.max(if record.seq == seq { stamp } else { 0 })
+    }
+
+    /// A message that arrives after its deletion only counts as accepted (V3.1).
+    pub(crate) fn skip_deleted(&mut self, own: NodeId, entry: &mut Entry, origins: usize) {
+        if !self.has_accepted(own, entry) {
+            self.count_as_accepted(own, entry, origins);
+        }
     }
 }

@@ -1,12 +1,10 @@
 //! Synchronisation of one channel over one link (spec: C1, S1).
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use crate::api::{EntryId, Instant, NodeId, Record};
+use crate::api::{Instant, NodeId, Record};
 use crate::channel::{DateCorrection, History, Mark, Position, VersionVector};
-use crate::history::IdRange;
 
 /// The state of a channel on a link.
 #[derive(Clone, Debug)]
@@ -14,24 +12,26 @@ pub(crate) struct ChannelSync {
     pub(crate) state: SyncState,
     /// The highest sequence number per origin that the other end has: what it stated, updated by
     /// each message sent or received.
-    peer_versions: BTreeMap<NodeId, u64>,
+    pub(super) peer_versions: BTreeMap<NodeId, u64>,
     /// History before this position has been handled.
     scanned_to: Position,
     /// Positions before `scanned_to` at which entries were accepted later. At most `LATE_MAX`, so
     /// that little is scanned twice.
     late: BTreeSet<Position>,
     /// Messages to send that are not in the history any more, or never were (S1.6).
-    retained: BTreeMap<Position, Record>,
+    pub(super) retained: BTreeMap<Position, Record>,
     /// Cost of `retained`, in bytes.
-    retained_cost: u64,
+    pub(super) retained_cost: u64,
+    /// The channel's key in the link's queue.
+    pub(crate) queue_position: Option<u64>,
+
+    // Extensions
     /// Losses that the other end has not been told of. The flag marks those that matter only if it
     /// has earlier messages of the origin (V5.3).
-    losses: BTreeMap<NodeId, (Mark, bool)>,
+    pub(super) losses: BTreeMap<NodeId, (Mark, bool)>,
     /// The time from which the other end wants archived messages (V5.6).
     pub(crate) peer_start: Option<u64>,
     pub(crate) source: Source,
-    /// The channel's key in the link's queue.
-    pub(crate) queue_position: Option<u64>,
 }
 
 /// Where the next messages for the link come from (V5.7).
@@ -183,69 +183,7 @@ impl ChannelSync {
         }
     }
 
-    /// Drops the retained entries of a range. Returns their cost.
-    pub(crate) fn drop_retained(&mut self, range: IdRange) -> u64 {
-        let before = self.retained_cost;
-        let deleted = self.retained.values().filter(|it| range.contains(it.id()));
-        for order in deleted.map(|it| it.order()).collect::<Vec<_>>() {
-            self.release(order);
-        }
-        before - self.retained_cost
-    }
-
-    /// Notes messages that this node cannot send.
-    pub(crate) fn add_loss(&mut self, mark: Mark, is_guess: bool) {
-        let known = self.losses.entry(mark.origin).or_insert((mark, is_guess));
-        if known.1 || !is_guess && known.0.seq < mark.seq {
-            *known = (mark, is_guess);
-        }
-    }
-
-    /// Whether the other end lacks the message with this number.
-    pub(crate) fn lacks(&self, origin: NodeId, seq: u64) -> bool {
-        self.peer_versions.get(&origin).is_none_or(|it| seq > *it)
-    }
-
-    /// The highest id that the other end has of each origin.
-    pub(crate) fn peer_ids(&self) -> Vec<EntryId> {
-        let versions = self.peer_versions.iter();
-        let mut ids = Vec::from_iter(versions.map(|(it, seq)| EntryId::new(*it, *seq)));
-        // After a salvage, an origin can appear with both its padded and its full id.
-        ids.sort_unstable_by_key(|id| (id.server, core::cmp::Reverse(id.number)));
-        ids.dedup_by_key(|id| id.server);
-        ids
-    }
-
-    /// Whether a noted loss is one that the other end wants from the archive (V5.7).
-    pub(crate) fn has_loss_after_start(&self) -> bool {
-        let is_wanted = |start, it: &Mark| it.ts >= start && self.lacks(it.origin, it.seq);
-        let mut marks = self.losses.values().map(|(mark, _)| mark);
-        self.peer_start
-            .is_some_and(|start| marks.any(|it| is_wanted(start, it)))
-    }
-
-    /// Removes all noted losses, and returns them with their flags.
-    pub(crate) fn take_noted_losses(&mut self) -> Vec<(Mark, bool)> {
-        core::mem::take(&mut self.losses).into_values().collect()
-    }
-
-    /// The noted losses that the other end lacks.
-    pub(crate) fn take_losses(&mut self) -> Vec<Mark> {
-        if self.losses.is_empty() {
-            return Vec::new();
-        }
-        let losses = core::mem::take(&mut self.losses).into_values();
-        let lacking =
-            losses.filter(
-                |(mark, is_guess)| match self.peer_versions.get(&mark.origin) {
-                    Some(highest) => mark.seq > *highest, // V5.3
-                    None => !is_guess,
-                },
-            );
-        lacking.map(|(mark, _)| mark).collect()
-    }
-
-    fn release(&mut self, order: Position) {
+    pub(super) fn release(&mut self, order: Position) {
         if let Some(entry) = self.retained.remove(&order) {
             self.retained_cost -= entry.cost();
         }

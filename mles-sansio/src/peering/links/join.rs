@@ -1,11 +1,12 @@
 //! Joining and leaving channels on links (spec: C1, S1).
 
 use super::channel_sync::{ChannelSync, SyncState};
+use super::ext::incoming::note_upstream_numbers;
 use super::link::{Control, JoinScan};
 use super::recheck::Recheck;
 use super::{Effect, Links};
 use crate::api::limits::BATCH;
-use crate::api::{ConnId, EntryId, GroupId, Name, NodeId, Violation};
+use crate::api::{ConnId, GroupId, Name, NodeId, Violation};
 use crate::channel::Channel;
 use crate::context::{Context, Deadline, Work};
 
@@ -144,10 +145,7 @@ impl Links {
         let (done, leaving) = (false, false);
         sync.state = SyncState::Joined { done, leaving };
         if link.deletions.is_some() {
-            let ids = have.iter().map(|(origin, seq)| EntryId::new(*origin, *seq));
-            let ids = ids.take(cx.config.peering.origins + 1).collect();
-            cx.channels
-                .update(group, |it| it.archive.upstream_numbers = ids);
+            note_upstream_numbers(cx, group, have);
         }
         sync.peer_start = start;
         set_peer_versions(cx, group, sync, have);

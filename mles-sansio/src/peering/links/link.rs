@@ -3,7 +3,6 @@
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
-use core::hash::{Hash, Hasher};
 
 use super::channel_sync::{self, ChannelSync};
 use super::ext::catch_up::CatchUps;
@@ -61,6 +60,8 @@ pub(crate) struct Link {
     pub(crate) writing: bool,
     /// Cost of the entries that channels retain, in bytes.
     pub(crate) retained_bytes: u64,
+
+    // Extensions
     /// Present if the link carries deletions and losses (V5.1).
     pub(crate) deletions: Option<DeletionSync>,
     /// Present if the link carries the names of channels (Z5.1).
@@ -190,56 +191,10 @@ impl Link {
     }
 
     pub(crate) fn has_work(&self) -> bool {
-        let has_deletions = self.deletions.is_some_and(|sync| sync.is_due);
-        has_deletions
-            || self.names.as_ref().is_some_and(NameSync::has_work)
-            || !self.control_queue.is_empty()
+        !self.control_queue.is_empty()
             || !self.ready_channels.is_empty()
             || self.scan.is_some()
-            || self.outgoing_parts.is_busy()
-            || self.repair.as_ref().is_some_and(|repair| repair.has_work)
-    }
-
-    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (self.node_id, self.dialed_peer, &self.path).hash(state);
-        (self.max_payload, self.peer_clock, self.own_clock).hash(state);
-        let ago = |at| now.micros_since(at);
-        let left = |at: Instant| at.micros_since(now);
-        (ago(self.opened_at).min(LINK_AGE_MAX), ago(self.last_heard)).hash(state);
-        (left(self.keep_alive_at), self.turn_deadline.map(left)).hash(state);
-        let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
-        (suspected, &self.awaited_payload, self.deletions).hash(state);
-        (&self.names, self.pause).hash(state);
-        (&self.outgoing_parts, &self.incoming_parts).hash(state);
-        self.catch_ups.hash(now, state);
-        self.repair
-            .iter()
-            .for_each(|repair| repair.hash(now, state));
-        for (group, sync) in &self.channels {
-            group.hash(state);
-            sync.hash(now, state);
-        }
-        // Only the order of the keys matters.
-        let ready: Vec<_> = self.ready_channels.values().collect();
-        (ready, &self.control_queue, self.scan, self.writing).hash(state);
-    }
-
-    /// Panics if an invariant is violated.
-    #[cfg(debug_assertions)]
-    pub(super) fn check(&self, config: &crate::api::PeeringConfig) {
-        let (mut kept, mut entries, mut queued) = (0, 0, 0);
-        for (group, sync) in &self.channels {
-            kept += sync.retained();
-            entries += sync.check(config.origins);
-            if let Some(ticket) = &sync.queue_position {
-                queued += 1;
-                assert_eq!(self.ready_channels.get(ticket), Some(group), "invariant 8");
-            }
-        }
-        assert_eq!(queued, self.ready_channels.len(), "invariant 8");
-        assert_eq!(kept, self.retained_bytes, "invariant 7: retained bytes");
-        let bounded = kept <= config.link_bytes || entries == 1;
-        assert!(bounded, "invariant 7: {kept} bytes retained");
+            || self.has_extension_work()
     }
 }
 
@@ -251,6 +206,3 @@ const CONTROL_COST: u64 = 64;
 
 /// Limit on the cost of `control_queue`, in bytes (C1.8).
 const CONTROL_MAX: u64 = 4 << 20;
-
-/// The age of a link does not matter beyond this, in microseconds.
-const LINK_AGE_MAX: u64 = 60_000_000;

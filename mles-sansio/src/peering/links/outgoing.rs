@@ -5,15 +5,13 @@ use alloc::vec::Vec;
 
 use super::Links;
 use super::channel_sync::SyncState;
-use super::ext::history::lost_frame;
-use super::link::{Control, JoinScan};
+use super::link::{Control, JoinScan, Link};
 use super::recheck::Recheck;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record};
 use crate::channel::{Channel, DateCorrection, Mark, Noticed};
 use crate::context::{Context, Deadline};
-use crate::history::wire::with_start;
-use crate::wire::link_frame::{Label, LinkFrame};
+use crate::wire::link_frame::{ExtensionFields, Label, LinkFrame};
 
 /// Limits on a batch: frames, and bytes besides the last message.
 const BATCH_FRAMES: usize = 256;
@@ -59,19 +57,7 @@ impl Links {
             };
             batch.put(frame.compose());
         }
-        let link = self.by_conn.get_mut(&conn);
-        if let Some(sync) = link.and_then(|link| link.deletions.as_mut()) {
-            // V5.2: no frame of a channel overtakes these, because they fill the batch.
-            while sync.is_due
-                && !batch.is_full()
-                && let Some(frame) = sync.next_frame(cx, conn)
-            {
-                batch.put(frame);
-            }
-        }
-        if !batch.is_full() {
-            self.write_names(cx, conn, &mut batch);
-        }
+        self.write_deletions_and_names(cx, conn, &mut batch);
         for _ in 0..BATCH_FRAMES {
             if batch.is_full() || !self.scan_channels(cx, conn) {
                 break;
@@ -84,35 +70,15 @@ impl Links {
             && let Some(group) = link.next_ready_channel()
         {
             channels += 1;
-            self.write_or_hold_channel(cx, conn, group, &mut batch);
+            // The frames of a channel may have to follow the parts of a large payload (V10.6).
+            if let Some(name) = self.name_unless_held(cx, conn, group) {
+                let start = batch.frames.len();
+                self.write_channel(cx, conn, group, &mut batch);
+                self.hold_large_payload(cx, conn, &name, &mut batch, start);
+            }
         }
-        self.write_repair(cx, conn, &mut batch);
-        if let Some(link) = self.by_conn.get_mut(&conn) {
-            link.write_part(cx, &mut batch);
-        }
+        self.write_repair_and_part(cx, conn, &mut batch);
         batch.frames
-    }
-
-    /// Adds the frames of a channel, unless they have to follow the parts of a large payload (V10.6).
-    fn write_or_hold_channel(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        group: GroupId,
-        batch: &mut Batch,
-    ) -> Option<()> {
-        let name = cx.channels.get(group)?.name.clone();
-        let link = self.by_conn.get_mut(&conn)?;
-        if link.outgoing_parts.holds(cx, &name) {
-            return link.await_transfer(cx, conn, group);
-        }
-        let start = batch.frames.len();
-        self.write_channel(cx, conn, group, batch);
-        self.by_conn
-            .get_mut(&conn)?
-            .outgoing_parts
-            .divert(cx, &name, batch, start);
-        Some(())
     }
 
     /// Checks the next channel in the scan for channels to join on a new upstream link. Returns
@@ -166,8 +132,10 @@ impl Links {
             channel: channel.name.clone(),
             have: have(channel, cx.node_id),
         };
-        let join = join.compose();
-        let join = start.map_or(join.clone(), |start| with_start(&join, start));
+        let join = join.compose_with(ExtensionFields {
+            start,
+            ..ExtensionFields::default()
+        });
         let state = &mut link.channels.get_mut(&group)?.state;
         let SyncState::Serving { owed, .. } = state else {
             *state = SyncState::AwaitJoinReply;
@@ -185,96 +153,78 @@ impl Links {
         Some(())
     }
 
-    /// Adds the frames of one channel to the batch. Those of the window fill at most half of it, so
-    /// that other channels get their share.
-    fn write_channel(&mut self, cx: &mut Context, conn: ConnId, group: GroupId, batch: &mut Batch) {
-        let is_joined = self.write_joins(cx, (conn, group), batch).is_some();
-        if !is_joined || self.write_archived(cx, (conn, group), batch).is_none() {
-            return;
-        }
-        let uid = cx.node_id;
-        let synchronised = self.is_synced(group);
-        let Some(link) = self.by_conn.get_mut(&conn) else {
-            return;
-        };
-        let (Some(sync), Some(channel)) = (link.channels.get_mut(&group), cx.channels.get(group))
-        else {
-            return;
-        };
-        let name = || channel.name.clone();
-        let losses = sync.take_losses();
-        let reports_losses = link.deletions.is_some();
-        if reports_losses && let Some(frame) = lost_frame(cx, group, losses) {
-            batch.put(frame); // V5.3
-        }
-        let share = batch.frames.len() + BATCH_FRAMES / 2;
-        let before = sync.retained();
-        let (mut more, mut ahead) = (false, false);
-        while let Some(entry) = sync.next_entry(&channel.history) {
-            more = batch.is_full() || batch.frames.len() >= share;
-            if link.outgoing_parts.delays(&entry) {
-                link.outgoing_parts.wait(group);
-                more = true;
-            }
-            if more {
-                break;
-            }
-            if entry.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
-                ahead = true; // F1.6: the wall clock was set back. Later entries are even further ahead.
-                break;
-            }
-            let fits = entry.frame.payload.len() as u64 <= link.max_payload; // F1.5
-            sync.mark_handled(&entry, fits);
-            if !fits {
-                cx.out.stats.link_too_big += 1; // F1.5
-                let lost = [Mark::of_entry(&entry, Noticed::Earlier)].into();
-                if reports_losses && let Some(frame) = lost_frame(cx, group, lost) {
-                    batch.put(frame); // V5.3
-                }
-                continue;
-            }
-            batch.put_message(name(), entry);
-            cx.out.stats.link_sent += 1;
-            link.sent += 1;
-        }
-        link.retained_bytes = link.retained_bytes - before + sync.retained();
-        sync.trim_peer_versions(&channel.versions, &channel.history, uid);
+    /// Adds the frames of one channel: joins, the messages that the other end lacks, and then `done` or a leave.
+    fn write_channel(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        group: GroupId,
+        batch: &mut Batch,
+    ) -> Option<()> {
+        self.write_joins(cx, (conn, group), batch)?;
+        self.write_archived(cx, (conn, group), batch)?;
+        let link = self.by_conn.get_mut(&conn)?;
+        let rest = link.write_messages(cx, group, batch)?;
         // C1.7: pending messages precede a leave.
-        if more {
-            return link.queue_channel(group);
+        if rest == Rest::NextBatch {
+            link.queue_channel(group);
+            return None;
         }
-        if ahead && cx.wall_clock.trusted_in(cx.now) == 0 {
-            let correction = channel.date_correction(cx.now);
-            self.correct_dates(cx, group, &correction); // S2.5
-            cx.trust_clock(); // V8.4
-            if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {
-                cx.out.emit(Output::CorrectDates(correction));
+        if rest == Rest::AheadOfClock {
+            if cx.wall_clock.trusted_in(cx.now) == 0 {
+                return self.correct_waiting_messages(cx, group);
             }
-            return;
-        }
-        if ahead {
             let later = cx.now.mono + cx.config.peering.backoff_max;
             self.rechecks.add(later, Recheck::Channel(group));
         }
-        match &mut sync.state {
-            SyncState::Serving { done, due, .. } => {
-                // S3.2: after this node's own upstream, or at the deadline.
-                if !*done && (synchronised || *due <= cx.now.mono) {
-                    *done = true; // S3.1, S3.2
-                    let channel = name();
-                    batch.put(LinkFrame::Done { uid, channel }.compose());
-                }
-            }
-            SyncState::Joined { leaving: true, .. } if !ahead => {
-                let channel = name();
+        let uid = cx.node_id;
+        match link.channels.get(&group)?.state {
+            SyncState::Serving { done: false, .. } => self.write_done(cx, conn, group, batch)?,
+            SyncState::Joined { leaving: true, .. } if rest == Rest::Nothing => {
+                let channel = cx.channels.get(group)?.name.clone();
                 batch.put(LinkFrame::Leave { uid, channel }.compose()); // C1.7
                 self.leave_link(cx, conn, group);
             }
-            SyncState::Joined { .. }
+            SyncState::Serving { .. }
+            | SyncState::Joined { .. }
             | SyncState::JoinPending
             | SyncState::AwaitJoinReply
             | SyncState::Refused { .. } => {}
         }
+        Some(())
+    }
+
+    /// Tells the lower end that it has everything, as soon as this node can know that.
+    fn write_done(
+        &mut self,
+        cx: &Context,
+        conn: ConnId,
+        group: GroupId,
+        batch: &mut Batch,
+    ) -> Option<()> {
+        let synchronised = self.is_synced(group);
+        let SyncState::Serving { done, due, .. } = &mut self.channel_mut(conn, group)?.state else {
+            return None;
+        };
+        // S3.2: after this node's own upstream, or at the deadline.
+        if synchronised || *due <= cx.now.mono {
+            *done = true; // S3.1, S3.2
+            let uid = cx.node_id;
+            let channel = cx.channels.get(group)?.name.clone();
+            batch.put(LinkFrame::Done { uid, channel }.compose());
+        }
+        Some(())
+    }
+
+    /// The clock is trusted, so the dates that are ahead of it are wrong.
+    fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) -> Option<()> {
+        let correction = cx.channels.get(group)?.date_correction(cx.now);
+        self.correct_dates(cx, group, &correction); // S2.5
+        cx.trust_clock(); // V8.4
+        if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {
+            cx.out.emit(Output::CorrectDates(correction));
+        }
+        Some(())
     }
 
     /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
@@ -287,6 +237,67 @@ impl Links {
     ) {
         cx.channels.correct_dates(group, correction);
         self.queue_on_links(cx, group, None, |sync| sync.correct_dates(correction));
+    }
+}
+
+/// What is left to send of a channel.
+#[derive(Clone, Copy, PartialEq)]
+enum Rest {
+    Nothing,
+    NextBatch,
+    /// The wall clock was set back, and the other end would reject the next message (F1.6).
+    AheadOfClock,
+}
+
+impl Link {
+    /// Adds the messages of a channel that the other end lacks, oldest first (S1.5). They fill at most half of the batch, so
+    /// that other channels get their share.
+    #[inline]
+    fn write_messages(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        batch: &mut Batch,
+    ) -> Option<Rest> {
+        let sync = self.channels.get_mut(&group)?;
+        let channel = cx.channels.get(group)?;
+        let reports_losses = self.deletions.is_some();
+        let losses = sync.take_losses();
+        if reports_losses {
+            batch.put_losses(cx, group, losses); // V5.3
+        }
+        let share = batch.frames.len() + BATCH_FRAMES / 2;
+        let before = sync.retained();
+        let mut rest = Rest::Nothing;
+        while let Some(entry) = sync.next_entry(&channel.history) {
+            if self.outgoing_parts.postpone(group, &entry)
+                || batch.is_full()
+                || batch.frames.len() >= share
+            {
+                rest = Rest::NextBatch;
+                break;
+            }
+            if entry.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
+                rest = Rest::AheadOfClock; // F1.6: later entries are even further ahead.
+                break;
+            }
+            let fits = entry.frame.payload.len() as u64 <= self.max_payload; // F1.5
+            sync.mark_handled(&entry, fits);
+            if !fits {
+                cx.out.stats.link_too_big += 1; // F1.5
+                if reports_losses {
+                    let lost = Mark::of_entry(&entry, Noticed::Earlier);
+                    batch.put_losses(cx, group, [lost].into()); // V5.3
+                }
+                continue;
+            }
+            batch.put_message(channel.name.clone(), entry);
+            cx.out.stats.link_sent += 1;
+            self.sent += 1;
+        }
+        self.retained_bytes = self.retained_bytes - before + sync.retained();
+        sync.trim_peer_versions(&channel.versions, &channel.history, cx.node_id);
+        Some(rest)
     }
 }
 
@@ -327,7 +338,7 @@ impl Batch {
         rest
     }
 
-    fn is_full(&self) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.frames.len() >= BATCH_FRAMES || self.bytes >= BATCH_BYTES
     }
 }

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Label, LinkFrame};
+use super::{ExtensionFields, Label, LinkFrame};
 use crate::api::{Frame, NodeId, Sent};
 use crate::wire::json;
 
@@ -12,6 +12,15 @@ impl LinkFrame {
     /// Composes the frame: members in the order of the specification, without white space (F1.1).
     #[must_use]
     pub fn compose(&self) -> Frame {
+        self.compose_with(ExtensionFields::default())
+    }
+
+    pub(crate) fn compose_with(&self, fields: ExtensionFields) -> Frame {
+        let ExtensionFields {
+            offers,
+            start,
+            sent,
+        } = fields;
         Frame::text(match self {
             Self::Handshake(it) => {
                 let (uid, channel, path) = (it.uid, quoted(&it.channel), nodes(&it.path));
@@ -20,7 +29,7 @@ impl LinkFrame {
                 let (ts, max) = (it.ts, it.max);
                 let probe = if it.probe { r#","probe":true"# } else { "" };
                 format!(
-                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{probe}}}"#
+                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{probe}{offers}}}"#
                 )
             }
             Self::Path { uid, path, turn } => {
@@ -30,7 +39,10 @@ impl LinkFrame {
             Self::Join { uid, channel, have } => {
                 let have = have.iter().map(|(node, seq)| format!(r#""{node}":{seq}"#));
                 let (channel, have) = (quoted(channel), have.collect::<Vec<_>>().join(","));
-                format!(r#"{{"uid":"{uid}","channel":{channel},"peer":true,"have":{{{have}}}}}"#)
+                let start = start.map_or(String::new(), |start| format!(r#","start":{start}"#));
+                format!(
+                    r#"{{"uid":"{uid}","channel":{channel},"peer":true,"have":{{{have}}}{start}}}"#
+                )
             }
             Self::Done { uid, channel } => {
                 let channel = quoted(channel);
@@ -40,7 +52,7 @@ impl LinkFrame {
                 let channel = quoted(channel);
                 format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
             }
-            Self::Message(label) => return label.compose(None),
+            Self::Message(label) => return label.compose(sent),
         })
     }
 }

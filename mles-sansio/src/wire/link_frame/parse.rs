@@ -2,10 +2,9 @@
 
 use alloc::vec::Vec;
 
-use super::{Handshake, LINK_HEADER_MAX, Label, LinkFrame};
+use super::{ExtensionFields, Handshake, LINK_HEADER_MAX, Label, LinkFrame};
 use crate::api::{Frame, Kind, Name, NodeId, Sent};
 use crate::wire::auth::Auth;
-use crate::wire::envelope::parse_sent;
 use crate::wire::header::HEADER_MAX;
 use crate::wire::json::{self, Value};
 
@@ -18,14 +17,27 @@ pub fn parse(frame: &Frame) -> Option<LinkFrame> {
 /// Also returns the member `sent`, which the header of a message may have (E3.6).
 #[must_use]
 pub fn parse_with_sent(frame: &Frame) -> Option<(LinkFrame, Option<Sent>)> {
+    parse_all(frame).map(|(frame, fields)| (frame, fields.sent))
+}
+
+pub(crate) fn parse_all(frame: &Frame) -> Option<(LinkFrame, ExtensionFields)> {
     if frame.kind != Kind::Text || frame.payload.len() > LINK_HEADER_MAX {
         return None;
     }
     let text = core::str::from_utf8(&frame.payload).ok()?;
-    let mut values = json::members(text, NAMES).ok()?;
-    let [.., sent] = &mut values;
-    let sent = parse_sent(sent.take());
-    Some((from_members(&mut values)?, sent))
+    let mut values = [const { None }; NAMES.len()];
+    let mut fields = ExtensionFields::default();
+    json::object(text, |name, value| {
+        match NAMES
+            .iter()
+            .position(|known| known.as_bytes() == name.bytes())
+        {
+            Some(index) => values[index] = Some(value),
+            None => fields.read(name.bytes(), value),
+        }
+    })
+    .ok()?;
+    Some((from_members(&mut values)?, fields))
 }
 
 fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
@@ -73,10 +85,10 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     }))
 }
 
-/// The names of the known members. Others are ignored (F1.1).
-const NAMES: [&str; 14] = [
+/// The fields of peering itself. Unknown fields are ignored (F1.1).
+const NAMES: [&str; 13] = [
     "uid", "channel", "auth", "peer", "path", "ts", "max", "have", "done", "node", "seq", "probe",
-    "turn", "sent",
+    "turn",
 ];
 
 fn name(value: Value<'_>) -> Option<Name> {

@@ -5,11 +5,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::{channels_field, parse_name, parse_word, parse_words, range, ranges, words};
+use crate::api::Name;
 use crate::api::limits::NUMBER_MAX;
-use crate::api::{Frame, Name};
 use crate::history::IdRange;
 use crate::history::protection::{Lack, Profile};
-use crate::wire::history_frame::{text_of, with_field};
 use crate::wire::json::{self, Value};
 use crate::wire::prefix_frame::{parse_names, write_names};
 
@@ -53,16 +52,6 @@ pub(crate) struct SupplierReport {
     /// All earlier changes are confirmed.
     pub(crate) until: Option<u64>,
     pub(crate) backlog: u64,
-}
-
-pub(crate) fn with_role(handshake: &Frame, is_replica: bool) -> Frame {
-    with_field(handshake, &format!(r#""replica":{is_replica}"#))
-}
-
-/// Whether the sender of a handshake is a replica. `None` if it lacks the extension (V10.1).
-pub(crate) fn role_of(handshake: &Frame) -> Option<bool> {
-    let [role] = json::members(text_of(handshake)?, ["replica"]).ok()?;
-    flag(role)
 }
 
 impl Changed {

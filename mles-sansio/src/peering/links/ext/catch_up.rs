@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use super::history::lost_frame;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, GroupId, Instant};
 use crate::channel::{Channel, Mark, Noticed};
@@ -328,7 +327,5 @@ fn sort_for_link(messages: &mut Vec<Archived>) {
 }
 
 fn report(cx: &Context, group: GroupId, mark: Mark, batch: &mut Batch) {
-    if let Some(frame) = lost_frame(cx, group, [mark].into()) {
-        batch.put(frame);
-    }
+    batch.put_losses(cx, group, [mark].into());
 }

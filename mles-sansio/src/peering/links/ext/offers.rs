@@ -1,0 +1,85 @@
+//! Which extensions a link carries: those that both handshakes announce (spec: V5.1, V9.1, V10.1, Z5.1).
+
+use super::history::DeletionSync;
+use super::parts::OutgoingParts;
+use crate::api::{ConnId, Frame, Violation};
+use crate::context::Context;
+use crate::history::wire::HistoryFrame;
+use crate::peering::links::Links;
+use crate::peering::links::link::Link;
+use crate::wire::link_frame::Offers;
+use crate::wire::prefix_frame::PrefixFrame;
+use crate::wire::repair_frame::RepairFrame;
+
+impl Offers {
+    pub(crate) fn of_node(cx: &Context) -> Self {
+        let history = cx.archive.retentions.is_some() && !cx.config.peering.open; // V5.1
+        let mut offers = Self {
+            history,
+            prefixes: history,
+            ..Self::default()
+        };
+        if !history {
+            return offers;
+        }
+        // V9.1
+        if cx.archive.repairs {
+            offers.repair = true;
+            offers.replica = cx.archive.profile.as_ref().map(|_| cx.archive.is_replica);
+        }
+        offers
+    }
+}
+
+impl Links {
+    /// `peer` is what the other end has announced.
+    pub(crate) fn start_extensions(&mut self, cx: &mut Context, link: &mut Link, peer: Offers) {
+        let own = Offers::of_node(cx);
+        let lead = link.peer_clock.saturating_sub(cx.now.unix);
+        cx.archive.peer_lead = cx.archive.peer_lead.max(lead);
+        let shares_history = own.history && peer.history;
+        *cx.archive.links_report_losses.get_or_insert(true) &= shares_history;
+        link.deletions = shares_history.then(|| DeletionSync::new(cx));
+        link.names = (own.prefixes && peer.prefixes).then(Default::default);
+        if shares_history && own.repair && peer.repair {
+            // Both ends must know of replicas, and one must be a replica (V10.1).
+            let peer_is_replica = peer
+                .replica
+                .filter(|peer| own.replica.is_some_and(|own| own || *peer));
+            link.repair = Some(self.open_repair(cx, link.node_id, peer_is_replica));
+            link.outgoing_parts = OutgoingParts::new(cx, peer_is_replica.is_some());
+        }
+    }
+
+    /// Handles a frame that is valid only if both handshakes have announced its extension.
+    pub(crate) fn handle_extension_frame(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        frame: &Frame,
+    ) -> Result<(), Violation> {
+        let Some(link) = self.by_conn.get(&conn) else {
+            return Ok(());
+        };
+        let check = |sender| {
+            (sender == link.node_id)
+                .then_some(())
+                .ok_or(Violation::LinkUid)
+        };
+        let history = HistoryFrame::parse(frame).filter(|_| link.deletions.is_some()); // V5.1
+        if let Some((sender, parsed)) = history {
+            check(sender)?;
+            self.handle_history_frame(cx, conn, parsed);
+            return Ok(());
+        }
+        if let Some((sender, parsed)) = link.repair.as_ref().and_then(|_| RepairFrame::parse(frame))
+        {
+            check(sender)?;
+            return self.handle_repair_frame(cx, conn, parsed);
+        }
+        let parsed = PrefixFrame::parse(frame).filter(|_| link.names.is_some()); // Z5.1
+        let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
+        check(sender)?;
+        self.handle_prefix_frame(cx, conn, parsed)
+    }
+}

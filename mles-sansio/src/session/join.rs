@@ -122,9 +122,8 @@ impl Sessions {
         session.report_admission(cx, conn);
         if waits {
             let deadline = cx.now.mono + cx.config.peering.history_wait;
-            cx.out
-                .timers
-                .arm(deadline, Deadline::History(conn, Awaited::Upstream)); // W1.1
+            let timer = Deadline::History(conn, Awaited::Upstream);
+            cx.out.timers.arm(deadline, timer); // W1.1
             session.delivery = DeliveryState::AwaitHistory(Box::new(HistoryWait {
                 deadline,
                 seq_at_join,

@@ -32,7 +32,7 @@ impl Node {
 
     /// Call it before an input that can depend on dates.
     #[inline]
-    pub(crate) fn check_dates(&mut self) {
+    pub(super) fn check_dates(&mut self) {
         let cx = &mut self.cx;
         let Some(calendar) = &mut cx.calendar else {
             return;

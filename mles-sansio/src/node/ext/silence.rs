@@ -29,7 +29,7 @@ impl Node {
         self.follow_watches();
     }
 
-    pub(crate) fn follow_watches(&mut self) {
+    pub(super) fn follow_watches(&mut self) {
         while let Some(group) = self.silence.changed_channels.pop() {
             self.follow_use(group);
         }

@@ -260,7 +260,7 @@ impl Permit {
         &self.grant.terms
     }
 
-    pub(crate) fn admission(&self, conn: ConnId) -> Decision {
+    pub(super) fn admission(&self, conn: ConnId) -> Decision {
         Decision {
             conn,
             who: Some(self.grant.who.clone()),
@@ -271,7 +271,7 @@ impl Permit {
 
     /// Notes a message of the session. Returns the rule's `who`, as an error if it may not write
     /// (A5.1).
-    pub(crate) fn use_write(&mut self) -> Result<Name, Name> {
+    pub(super) fn use_write(&mut self) -> Result<Name, Name> {
         self.has_sent = true;
         match self.grant.rights.may_write() {
             true => Ok(self.grant.who.clone()),
@@ -300,7 +300,7 @@ impl Joiner {
     }
 
     /// Its key, and what the rules say about its limits.
-    pub(crate) fn terms(&self) -> Option<(Option<&Key>, &Terms)> {
+    pub(super) fn terms(&self) -> Option<(Option<&Key>, &Terms)> {
         let permit = self.permit.as_ref()?;
         Some((permit.key.as_ref(), permit.terms()))
     }
@@ -311,7 +311,7 @@ impl Joiner {
 }
 
 impl Session {
-    pub(crate) fn rights(&self) -> Rights {
+    pub(super) fn rights(&self) -> Rights {
         let permit = self.permit.as_ref();
         permit.map_or(Rights::ReadWrite, |it| it.grant.rights)
     }

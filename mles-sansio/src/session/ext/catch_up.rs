@@ -90,7 +90,7 @@ pub(crate) enum Stage {
 }
 
 impl Sessions {
-    pub(crate) fn begin_catch_up(
+    pub(super) fn begin_catch_up(
         &mut self,
         cx: &mut Context,
         conn: ConnId,

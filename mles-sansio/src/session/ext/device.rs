@@ -18,7 +18,7 @@ pub(crate) struct Device {
     token: Option<u64>,
     /// The sequence numbers of the messages that it has sent before its replay. The uid does not
     /// identify these, because the person's other devices have the same one.
-    pub(crate) sent_early: Vec<u64>,
+    pub(super) sent_early: Vec<u64>,
 }
 
 impl Device {
@@ -64,7 +64,7 @@ impl Joiner {
 
 impl Session {
     /// Notes that a device's next message will have the sequence number after the channel's last.
-    pub(crate) fn note_message(&mut self, channel: Option<&Channel>) {
+    pub(super) fn note_message(&mut self, channel: Option<&Channel>) {
         use DeliveryState::{AwaitHistory, CatchingUp};
         if let (Some(device), Some(channel)) = (&mut self.device, channel)
             && matches!(self.delivery, AwaitHistory(_) | CatchingUp(_))

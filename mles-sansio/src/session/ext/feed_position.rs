@@ -125,7 +125,7 @@ impl Feed {
     }
 
     /// V4.5
-    pub(crate) fn may_read(&self, channel: &str, ts: u64) -> bool {
+    pub(super) fn may_read(&self, channel: &str, ts: u64) -> bool {
         channel.is_empty()
             || self
                 .scope

@@ -204,7 +204,7 @@ fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
 
 impl Sessions {
     /// Sends a feed its confirmation and its replay. From then on it also gets live messages.
-    pub(crate) fn start_feed_replay(&mut self, cx: &mut Context, conn: ConnId, asked: Extensions) {
+    pub(super) fn start_feed_replay(&mut self, cx: &mut Context, conn: ConnId, asked: Extensions) {
         let cursor = asked.feed.as_ref().and_then(|it| it.cursor);
         let last = asked.watch.unwrap_or_default();
         let Some((session, feed)) = self.session(conn).zip(self.feed(conn)) else {

@@ -89,7 +89,7 @@ impl Session {
 
 impl Sessions {
     /// Whether the archive keeps the payloads of a channel for later requests.
-    pub(crate) fn offers_live_stubs(cx: &Context, group: GroupId) -> bool {
+    pub(super) fn offers_live_stubs(cx: &Context, group: GroupId) -> bool {
         cx.retention(group).is_some_and(Retention::keeps_older)
     }
 

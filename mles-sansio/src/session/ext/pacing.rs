@@ -33,7 +33,7 @@ impl Session {
 
     /// Gives the session the rate that applies now.
     #[inline]
-    pub(crate) fn update_rate(&mut self, cx: &mut Context, conn: ConnId, held: &mut Held) {
+    pub(super) fn update_rate(&mut self, cx: &mut Context, conn: ConnId, held: &mut Held) {
         let (terms, key) = match self.permit.as_deref() {
             Some(permit) => (permit.terms(), permit.key.as_ref()),
             None => (&Terms::default(), None),
@@ -67,7 +67,7 @@ impl Session {
     }
 
     /// Takes a message from the session's buckets, and permits the next message now or later.
-    pub(crate) fn charge(
+    pub(super) fn charge(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
@@ -106,7 +106,7 @@ impl Session {
 
     /// Returns whether the session was held.
     #[inline]
-    pub(crate) fn end_hold(&mut self, conn: ConnId, held: &mut Held) -> bool {
+    pub(super) fn end_hold(&mut self, conn: ConnId, held: &mut Held) -> bool {
         let until = self.pacing.as_mut().and_then(|it| it.held_until.take());
         until.is_some_and(|until| held.remove(&(until, conn)))
     }

@@ -27,7 +27,7 @@ pub(crate) struct Plan {
     pub(crate) mark: Option<Frame>,
     pub(crate) watch: Option<u64>,
     /// What the client has. A catch-up adds what it has sent.
-    pub(crate) since: Option<Since>,
+    pub(super) since: Option<Since>,
     /// Whether the header has `sent`, and so gets an answer (E3.2).
     has_answer: bool,
     /// Present if the answer promises storage reports (V7.1).
@@ -39,7 +39,7 @@ pub(crate) struct Plan {
     /// The channel's retention, if it is kept.
     pub(super) keep: Option<Retention>,
     /// The field `owners` of the answer, or nothing (Y2.3).
-    pub(crate) owners: String,
+    pub(super) owners: String,
 }
 
 /// What the window says about a [`Plan`].
@@ -48,7 +48,7 @@ pub(crate) struct Outlook {
     /// The field `start` of the answer.
     pub(crate) start: u64,
     pub(super) has_gap: bool,
-    pub(crate) needs_archive: bool,
+    pub(super) needs_archive: bool,
     /// The first id of `since`, if the window has never seen it.
     pub(super) unknown_id: Option<EntryId>,
     /// Later losses concern the client (V2.4).
@@ -109,7 +109,7 @@ impl Plan {
         (plan, token)
     }
 
-    pub(crate) fn last(&self) -> Option<u64> {
+    pub(super) fn last(&self) -> Option<u64> {
         self.request.as_ref()?.last
     }
 
@@ -126,7 +126,7 @@ impl Plan {
     }
 
     /// Whether the client may be told of a gap or a start at all.
-    pub(crate) fn has_outlook(&self) -> bool {
+    pub(super) fn has_outlook(&self) -> bool {
         self.request.is_some() || self.has_answer && self.since.is_some()
     }
 
@@ -154,7 +154,7 @@ impl Plan {
     }
 
     /// How an entry appears in the replay.
-    pub(crate) fn form(&self, record: &Record, session: &Session, node: NodeId) -> Form {
+    pub(super) fn form(&self, record: &Record, session: &Session, node: NodeId) -> Form {
         // E2.1
         if self.since.as_ref().is_some_and(|it| it.covers(record.id())) {
             return Form::Omitted;
@@ -230,7 +230,7 @@ impl Plan {
     }
 
     /// Applies `last` to the window, and compares the result with what the client has.
-    pub(crate) fn outlook(
+    pub(super) fn outlook(
         &mut self,
         cx: &Context,
         channel: &Channel,
@@ -301,7 +301,7 @@ impl Plan {
 
     /// Sends the answer, and turns the session's notices on. Returns the notices that the replay
     /// starts with.
-    pub(crate) fn greet(
+    pub(super) fn greet(
         &self,
         cx: &mut Context,
         (conn, session): (ConnId, &mut Session),

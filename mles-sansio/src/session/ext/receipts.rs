@@ -25,17 +25,17 @@ pub(crate) struct Numbering {
     /// Messages of the session.
     count: u64,
     /// The sequence numbers of those that it sent while it waits for history.
-    pub(crate) during_wait: Vec<u64>,
+    pub(super) during_wait: Vec<u64>,
     /// If the session gets notices, the time from which losses concern it (V2.4).
     pub(super) notices_from: Option<u64>,
     /// Such a session is owed late messages of any date (V6.6).
     pub(super) is_resumed_watcher: bool,
     /// Present once the answer has promised storage reports (V7.1).
-    pub(crate) reports: Option<Reports>,
+    pub(super) reports: Option<Reports>,
     /// The last message whose receipt has to come from the replay.
     pub(super) awaits_receipt: Option<EntryId>,
     /// The ids of the header that were beyond the window at the end of the replay. They are rare.
-    pub(crate) since: Option<Box<Since>>,
+    pub(super) since: Option<Box<Since>>,
     pub(crate) gets_live_stubs: bool,
 }
 

@@ -24,7 +24,7 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
-    pub(crate) fn after(reported: u64) -> Self {
+    pub(super) fn after(reported: u64) -> Self {
         Self {
             reported,
             requested: None,

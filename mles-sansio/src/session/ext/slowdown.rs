@@ -37,7 +37,7 @@ impl Slowdown {
         self.paused.contains(&conn)
     }
 
-    pub(crate) fn forget(&mut self, conn: ConnId) {
+    pub(super) fn forget(&mut self, conn: ConnId) {
         if self.sent.remove(&conn).is_some() {
             self.paused.remove(&conn);
         }

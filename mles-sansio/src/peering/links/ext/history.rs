@@ -22,7 +22,7 @@ pub(crate) struct DeletionSync {
     /// The number of the next record to send.
     next: u64,
     /// Whether anything may be left to send.
-    pub(crate) is_due: bool,
+    pub(super) is_due: bool,
 }
 
 impl DeletionSync {
@@ -36,7 +36,7 @@ impl DeletionSync {
     }
 
     /// The next frame for this link.
-    pub(crate) fn next_frame(&mut self, cx: &Context, conn: ConnId) -> Option<Frame> {
+    pub(super) fn next_frame(&mut self, cx: &Context, conn: ConnId) -> Option<Frame> {
         if !core::mem::replace(&mut self.is_digest_sent, true) {
             return Some(HistoryFrame::Digest(self.digest).compose(cx.node_id));
         }
@@ -123,7 +123,7 @@ impl Links {
     }
 
     /// Without `"history":1`, only a skipped number shows that messages may be missing (V5.4).
-    pub(crate) fn check_skip(
+    pub(super) fn check_skip(
         &mut self,
         cx: &Context,
         (conn, group): (ConnId, GroupId),

@@ -299,7 +299,7 @@ impl Links {
     }
 
     /// Adds a `want`, or the next part of an answer.
-    pub(crate) fn write_names(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
+    pub(super) fn write_names(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
         let link = self.by_conn.get_mut(&conn);
         let repairs = link.as_ref().is_some_and(|link| link.repair.is_some());
         let Some(sync) = link

@@ -39,7 +39,7 @@ impl OutgoingParts {
         }
     }
 
-    pub(crate) fn is_busy(&self) -> bool {
+    pub(super) fn is_busy(&self) -> bool {
         self.transfer.is_some()
     }
 
@@ -48,12 +48,12 @@ impl OutgoingParts {
     }
 
     /// Whether a message has to wait for the end of the transfer.
-    pub(crate) fn delays(&self, record: &Record) -> bool {
+    pub(super) fn delays(&self, record: &Record) -> bool {
         self.is_busy() && self.is_large(&record.frame)
     }
 
     /// Whether a channel has frames that wait for the end of the transfer.
-    pub(crate) fn holds(&self, cx: &Context, channel: &str) -> bool {
+    pub(super) fn holds(&self, cx: &Context, channel: &str) -> bool {
         self.transfer.as_ref().is_some_and(|transfer| {
             *transfer.channel == *channel
                 || cx
@@ -63,14 +63,14 @@ impl OutgoingParts {
         })
     }
 
-    pub(crate) fn wait(&mut self, group: GroupId) {
+    pub(super) fn wait(&mut self, group: GroupId) {
         if !self.waiting.contains(&group) {
             self.waiting.push(group);
         }
     }
 
     /// Holds back the frames of a channel, which begin at `start`, if they contain a large payload.
-    pub(crate) fn divert(&mut self, cx: &Context, channel: &Name, batch: &mut Batch, start: usize) {
+    pub(super) fn divert(&mut self, cx: &Context, channel: &Name, batch: &mut Batch, start: usize) {
         let Some(index) = batch.largest_payload.take() else {
             return;
         };
@@ -92,7 +92,7 @@ impl OutgoingParts {
 
 impl Link {
     /// Adds the next part. The frames that were held back follow the last one.
-    pub(crate) fn write_part(&mut self, cx: &Context, batch: &mut Batch) {
+    pub(super) fn write_part(&mut self, cx: &Context, batch: &mut Batch) {
         let parts = &mut self.outgoing_parts;
         let Some((transfer, part_size)) = parts.transfer.as_mut().zip(parts.size) else {
             return;

@@ -417,7 +417,7 @@ impl Links {
     }
 
     /// Adds the frames of repair, after all others.
-    pub(crate) fn write_repair(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
+    pub(super) fn write_repair(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, BATCH, Closing, Config, ConnId, Event, LagCause, Notice, Timer, Violation,
+    BATCH, Closing, Config, ConnId, Event, LagCause, Notice, Output, Timer, Violation,
 };
 
 use crate::common::{World, binary, lags, lost, refusal, replayed, restored, text};
@@ -37,7 +37,7 @@ fn many_silent_members_at_once() {
     let steps = world.settle();
     let sizes: Vec<_> = steps.iter().map(Vec::len).collect();
     assert_eq!(sizes, [BATCH, 2000 - BATCH]);
-    let pings = (0..2000).map(|conn| Action::Ping { conn: ConnId(conn) });
+    let pings = (0..2000).map(|conn| Output::Ping { conn: ConnId(conn) });
     assert!(steps.concat().into_iter().eq(pings));
 }
 
@@ -153,10 +153,10 @@ fn a_replay_is_offered_before_it_is_ended() {
     let joined = || {
         let mut world = World::new(config.clone());
         world.enter(1, "a", "c");
-        let actions = world.join(2, "b", "c");
-        let replay = |a: &Action| matches!(a, Action::Replay { .. });
-        assert!(actions.iter().any(replay));
-        assert_eq!(lags(&actions), 0);
+        let outputs = world.join(2, "b", "c");
+        let replay = |a: &Output| matches!(a, Output::Replay { .. });
+        assert!(outputs.iter().any(replay));
+        assert_eq!(lags(&outputs), 0);
         world
     };
     // The joiner receives its replay at once, or is marked as lagging then.
@@ -182,10 +182,10 @@ fn many_replays_are_ended_for_the_budget() {
     });
     world.enter(0, "a", "c");
     let mut lags = 0;
-    let mut check = |world: &World, actions: Vec<Action>| {
-        let lagging = actions.iter().filter(|action| {
+    let mut check = |world: &World, outputs: Vec<Output>| {
+        let lagging = outputs.iter().filter(|output| {
             let cause = LagCause::HistoryBudget;
-            matches!(action, Action::Notice(Notice::Lagging { cause: c, .. }) if *c == cause)
+            matches!(output, Output::Notice(Notice::Lagging { cause: c, .. }) if *c == cause)
         });
         let count = lagging.count();
         assert!(count <= BATCH);
@@ -194,14 +194,14 @@ fn many_replays_are_ended_for_the_budget() {
         assert!(stats.history_bytes <= 200_000 || world.waits().unwrap().0.is_zero());
     };
     for conn in 1..2000 {
-        let actions = world.join(conn, &format!("{conn}"), "c");
-        check(&world, actions);
-        let actions = world.event(binary(0, &[0; 500]));
-        check(&world, actions);
+        let outputs = world.join(conn, &format!("{conn}"), "c");
+        check(&world, outputs);
+        let outputs = world.event(binary(0, &[0; 500]));
+        check(&world, outputs);
     }
     let large = vec![0; 150_000];
-    let actions = world.event(binary(0, &large));
-    check(&world, actions);
+    let outputs = world.event(binary(0, &large));
+    check(&world, outputs);
     for step in world.settle() {
         check(&world, step);
     }
@@ -222,8 +222,8 @@ fn many_newcomers_at_once() {
     }
     world.advance(Duration::from_secs(5));
     let steps = world.settle();
-    let joins = |step: &Vec<Action>| {
-        let joins = step.iter().filter(|a| matches!(a, Action::Join { .. }));
+    let joins = |step: &Vec<Output>| {
+        let joins = step.iter().filter(|a| matches!(a, Output::Join { .. }));
         joins.count()
     };
     let sizes: Vec<_> = steps.iter().map(joins).collect();
@@ -255,9 +255,9 @@ fn shutdown_of_many() {
     world.join(5000, "a", "0");
     world.open(5001);
     let mut closed = Vec::new();
-    for action in world.event(Event::Shutdown) {
-        if let Action::Close { conn, why } = action {
-            assert_eq!(why, Closing::Restarting);
+    for output in world.event(Event::Shutdown) {
+        if let Output::Close { conn, why } = output {
+            assert_eq!(why, Closing::Restarting.into());
             closed.push(conn.0);
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use mles_sansio::client::{
     Age, Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, End, Goodbye,
 };
-use mles_sansio::{Action, Config, ConnId, Event, Frame, Instant, Seed};
+use mles_sansio::{Config, ConnId, Event, Frame, Instant, Output, Seed};
 use proptest::prelude::*;
 
 use crate::{common, search};
@@ -154,52 +154,47 @@ impl World {
         let now = self.host.now.mono;
         for action in self.host.event(event) {
             match action {
-                Action::Replay { conn, frames } => {
+                Output::Replay { conn, frames } => {
                     if let Some(link) = self.link(conn) {
                         link.send(frames.iter(), Age::History, now);
                     }
                     self.server(Event::Replayed { conn });
                 }
-                Action::Broadcast { except, frames, .. } => {
+                Output::Broadcast { except, frames, .. } => {
                     // All clients are on one channel. A held connection is not a member yet.
                     let links = self.links.iter_mut().flatten().chain(&mut self.ghosts);
                     for link in links.filter(|l| Some(l.conn) != except && !l.over && !l.held) {
                         link.send(frames.iter(), Age::Live, now);
                     }
                 }
-                Action::Resume { conn, .. } => {
+                Output::Resume { conn, .. } => {
                     if let Some(link) = self.link(conn) {
                         link.held = false;
                     }
                 }
-                Action::Ping { conn } => {
+                Output::Ping { conn } => {
                     if let Some(link) = self.link(conn) {
                         link.down.push_front((Down::Ping, now));
                     }
                 }
-                Action::Discard { conn } => {
+                Output::Discard { conn } => {
                     if let Some(link) = self.link(conn) {
                         link.down.clear();
                     }
                 }
-                Action::Close { conn, why } => {
+                Output::Close { conn, why } => {
                     if let Some(link) = self.link(conn) {
                         link.over = true;
                         link.down.push_back((Down::Close(why.code()), now));
                     }
                 }
-                Action::Send { conn, frames } => {
+                Output::Send { conn, frames } => {
                     if let Some(link) = self.link(conn) {
                         // The client delivers these frames as history.
                         link.send(frames.iter(), Age::History, now);
                     }
                 }
-                Action::Join { .. }
-                | Action::Leave { .. }
-                | Action::StoreHistory { .. }
-                | Action::Dial { .. }
-                | Action::DialBridge { .. }
-                | Action::Notice(_) => {}
+                _ => {}
             }
         }
     }

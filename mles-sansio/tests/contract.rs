@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, Config, ConnId, Event, Fault, Frame, GroupId, Node, Notice, Seed};
+use mles_sansio::{Config, ConnId, Event, Fault, Frame, GroupId, Node, Notice, Output, Seed};
 
 use crate::common::{
     FAULTS, World, close_frame, fault, header, heard, lost, open, pong, restored, text,
@@ -46,7 +46,7 @@ fn breach_reading_a_newcomer() {
 fn breach_untaken_actions() {
     let mut world = World::new(Config::default());
     world.open(1);
-    let _ = world.node.handle(world.now, close_frame(1)); // None of the actions is taken.
+    let _ = world.node.step(world.now, close_frame(1)); // None of the outputs is taken.
     world.open(2);
 }
 
@@ -54,8 +54,8 @@ fn breach_untaken_actions() {
 fn breached(event: Event, rule: &'static str) {
     let mut world = busy();
     let (before, history) = (world.digest(), world.kept("room"));
-    let actions = world.event(event);
-    assert_eq!(actions, [Action::Notice(Notice::Breach { rule })]);
+    let outputs = world.event(event);
+    assert_eq!(outputs, [Output::Notice(Notice::Breach { rule })]);
     assert_eq!(world.digest(), before);
     assert_eq!(world.kept("room"), history);
     assert_eq!(world.node.stats().breaches, 1);
@@ -144,7 +144,7 @@ fn a_late_timeout_runs_each_timer_once() {
     let mut world = World::new(Config::default());
     world.join(1, "alice", "room");
     world.advance(Duration::from_secs(40));
-    let ping = Action::Ping { conn: ConnId(1) };
+    let ping = Output::Ping { conn: ConnId(1) };
     let pinged = world.event(Event::Timeout);
     assert_eq!(pinged, std::slice::from_ref(&ping));
     assert_eq!(world.wait(Duration::from_millis(23_999)), []);
@@ -157,9 +157,9 @@ fn group_ids_are_never_reused() {
     let mut world = World::with(|config| config.history_limit = 0);
     for n in 0..5 {
         let conn = ConnId(n);
-        let actions = world.join(n, "alice", "room");
+        let outputs = world.join(n, "alice", "room");
         let group = GroupId(n);
-        assert_eq!(actions[0], Action::Join { conn, group });
+        assert_eq!(outputs[0], Output::Join { conn, group });
         world.event(lost(n));
         assert_eq!(world.node.stats().channels, 0);
     }
@@ -191,9 +191,9 @@ fn unlinked_nodes_are_independent() {
     let mut worlds = [World::new(Config::default()), World::new(Config::default())];
     worlds[1].node = Node::new(Config::default(), &Seed([8; 32]));
     for world in &mut worlds {
-        let actions = world.join(1, "alice", "room");
+        let outputs = world.join(1, "alice", "room");
         let (conn, group) = (ConnId(1), GroupId(0));
-        assert_eq!(actions[0], Action::Join { conn, group });
+        assert_eq!(outputs[0], Output::Join { conn, group });
     }
     assert_ne!(worlds[0].node.uid(), worlds[1].node.uid());
     let origins = worlds

@@ -4,6 +4,10 @@
 //! Each module tests one topic: `cargo test -p mles-sansio --test core -- rejoins::` runs one of
 //! them.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
+#![expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "a test ignores the outputs of other features"
+)]
 
 mod access;
 mod backbone;

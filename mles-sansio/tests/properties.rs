@@ -1,7 +1,7 @@
 //! Random runs of one node against the model of `model/mod.rs`. After every event both have to
 //! agree on what each client receives, the history of each channel, pings, closed connections and
 //! counters (P1, P7; J1, J2, J3, M1, M3, L1, L2, L3.9, K1). The same events also have to give the
-//! same actions and digests (P8).
+//! same outputs and digests (P8).
 
 use std::time::Duration;
 
@@ -164,7 +164,7 @@ fn digests_distinguish_states() {
         let before = sim.node.digest(now);
         prop_assert_eq!(before, sim.node.clone().digest(now));
         let mut stale = sim.node.clone();
-        prop_assert_eq!(stale.handle(now, pong(u64::MAX)).count(), 0);
+        prop_assert_eq!(stale.step(now, pong(u64::MAX)).count(), 0);
         prop_assert_eq!(before, stale.digest(now));
         let waits = sim.node.next_timeout().is_some();
         let later = sim.later(Duration::from_micros(1));
@@ -176,8 +176,8 @@ fn digests_distinguish_states() {
             prop_assert_ne!(before, sim.node.digest(later));
         }
         let mut opened = sim.node.clone();
-        let actions = opened.handle(now, open(u64::MAX));
-        if actions.count() == 0 {
+        let outputs = opened.step(now, open(u64::MAX));
+        if outputs.count() == 0 {
             prop_assert_ne!(before, opened.digest(now));
         }
         Ok(())

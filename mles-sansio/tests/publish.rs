@@ -5,7 +5,7 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Denial, Rights, Rule};
 use mles_sansio::envelope::{self, Enveloped};
 use mles_sansio::publish::{Caller, Published, Rejection};
-use mles_sansio::{Action, EntryId, Event, Frame, Key, header};
+use mles_sansio::{EntryId, Event, Frame, Input, Key, Output, header};
 
 use crate::common::{self, World, broadcasts, closing, open_peering, open_peering_with, text_of};
 use crate::links::harness::{A, sent_to};
@@ -16,14 +16,20 @@ impl World {
         &mut self,
         caller: &Caller,
         text: &str,
-    ) -> (Result<Published, Rejection>, Vec<Action>) {
-        let (result, actions) = self
-            .node
-            .publish(self.now, caller, Frame::text(text.to_owned()));
-        (result, actions.collect())
+    ) -> (Result<Published, Rejection>, Vec<Output>) {
+        let caller = caller.clone();
+        let frame = Frame::text(text.to_owned());
+        let mut outputs = self.step(Input::Publish { caller, frame });
+        let answer = outputs
+            .iter()
+            .position(|output| matches!(output, Output::Published(_)));
+        let Some(Output::Published(result)) = answer.map(|index| outputs.remove(index)) else {
+            panic!("no answer in {outputs:?}");
+        };
+        (result, outputs)
     }
 
-    fn watch(&mut self, conn: u64, key: &str, last: Option<u64>, since: &[EntryId]) -> Vec<Action> {
+    fn watch(&mut self, conn: u64, key: &str, last: Option<u64>, since: &[EntryId]) -> Vec<Output> {
         self.open(conn);
         let key = Key::new(key.as_bytes());
         let header = header::compose_watcher("alice", "room", key.as_ref(), last, since);
@@ -67,10 +73,10 @@ fn sender(world: &mut World, caller: &Caller) -> Result<String, Denial> {
 }
 
 /// The messages in the replays, without announcements.
-fn replayed(actions: &[Action]) -> Vec<String> {
+fn replayed(outputs: &[Output]) -> Vec<String> {
     let mut texts = Vec::new();
-    for action in actions {
-        let Action::Replay { frames, .. } = action else {
+    for output in outputs {
+        let Output::Replay { frames, .. } = output else {
             continue;
         };
         for frame in frames.iter() {
@@ -161,11 +167,11 @@ fn a_member_that_waits_for_history_gets_what_its_script_sends() {
     let mut world = World::new(open_peering());
     world.link_above(2, A, &[]);
     world.join(1, "alice", "room");
-    let (_, actions) = world.publish(&caller("", "alice", ""), "hi");
-    let joined = actions
+    let (_, outputs) = world.publish(&caller("", "alice", ""), "hi");
+    let joined = outputs
         .iter()
-        .position(|it| matches!(it, Action::Join { conn, .. } if conn.0 == 1));
-    assert_eq!(broadcasts(&actions[joined.unwrap()..]), 1);
+        .position(|it| matches!(it, Output::Join { conn, .. } if conn.0 == 1));
+    assert_eq!(broadcasts(&outputs[joined.unwrap()..]), 1);
 }
 
 /// Q3.4: upwards, downwards and sideways, also from a server that keeps nothing.
@@ -211,10 +217,10 @@ fn a_watcher_is_not_noticed() {
     world.enter(1, "alice", "room");
     let before = world.kept("room");
     for conn in [2, 3] {
-        let actions = world.watch(conn, "", None, &[]);
-        assert!(actions.iter().any(|it| matches!(it, Action::Join { .. })));
+        let outputs = world.watch(conn, "", None, &[]);
+        assert!(outputs.iter().any(|it| matches!(it, Output::Join { .. })));
         assert_eq!(
-            (broadcasts(&actions), world.kept("room")),
+            (broadcasts(&outputs), world.kept("room")),
             (0, before.clone())
         );
     }
@@ -224,11 +230,11 @@ fn a_watcher_is_not_noticed() {
         !sent_to(&world.join(4, "alice", "room"), 4).is_empty(),
         "the name is free"
     );
-    let actions = world.event(common::text(2, "boo"));
+    let outputs = world.event(common::text(2, "boo"));
     assert_eq!(
         (
-            closing(&actions, 2).map(|it| it.code()),
-            broadcasts(&actions)
+            closing(&outputs, 2).map(|it| it.code()),
+            broadcasts(&outputs)
         ),
         (Some(1002), 0)
     );

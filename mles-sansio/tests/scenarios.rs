@@ -7,7 +7,7 @@
 //! config limit=2 key=secret …     a new node; durations in seconds
 //! open c1                         a WebSocket is open
 //! text c1 {"uid":"a",…}           a text message arrives; `header c1 a room` is short for a header
-//! join c1 a room                  `open` and `header`; the trace leaves out the usual actions of a join
+//! join c1 a room                  `open` and `header`; the trace leaves out the usual outputs of a join
 //! binary c1 bytes                 a binary message arrives; `size c1 300` is one of 300 `x`
 //! heard|pong|overrun|drained|replayed|close|lost c1
 //! fault c1 Protocol|NotUtf8|TooBig|NoRoom
@@ -29,7 +29,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Config, ConnId, Entry, Event, Fault, Frame, Instant, Key, NodeId, Notice,
+    Config, ConnId, Entry, Event, Fault, Frame, Instant, Key, NodeId, Notice, Output,
 };
 
 use crate::common::{World, binary, close_frame, fault, header, heard, lost, open, pong, text};
@@ -102,11 +102,11 @@ impl World {
         match verb {
             "config" => *self = Self::new(config(rest)),
             "wait" => {
-                for (at, actions) in self.timeouts(span(rest)) {
-                    if !actions.is_empty() {
+                for (at, outputs) in self.timeouts(span(rest)) {
+                    if !outputs.is_empty() {
                         let _ = writeln!(trace, "at {:?}:", at.since(Instant::from_micros(0)));
                     }
-                    tell(actions, trace);
+                    tell(outputs, trace);
                 }
             }
             "date" => match rest.strip_prefix('-') {
@@ -115,10 +115,10 @@ impl World {
             },
             "join" => {
                 let [conn, uid, channel] = words(rest);
-                let mut actions = self.join(conn[1..].parse().unwrap(), uid, channel);
-                assert!(actions.iter().any(|it| matches!(it, Action::Join { .. })));
-                actions.retain(|action| !is_usual_for_a_join(action));
-                tell(actions, trace);
+                let mut outputs = self.join(conn[1..].parse().unwrap(), uid, channel);
+                assert!(outputs.iter().any(|it| matches!(it, Output::Join { .. })));
+                outputs.retain(|output| !is_usual_for_a_join(output));
+                tell(outputs, trace);
             }
             "repeat" => {
                 let (times, line) = rest.split_once(' ').unwrap();
@@ -175,20 +175,20 @@ fn words<const N: usize>(text: &str) -> [&str; N] {
     words.try_into().expect("more words")
 }
 
-fn is_usual_for_a_join(action: &Action) -> bool {
+fn is_usual_for_a_join(output: &Output) -> bool {
     matches!(
-        action,
-        Action::Replay { .. }
-            | Action::Join { .. }
-            | Action::Broadcast { .. }
-            | Action::Resume { .. }
-            | Action::Notice(Notice::Joined { .. })
+        output,
+        Output::Replay { .. }
+            | Output::Join { .. }
+            | Output::Broadcast { .. }
+            | Output::Resume { .. }
+            | Output::Notice(Notice::Joined { .. })
     )
 }
 
-fn tell(actions: Vec<Action>, trace: &mut String) {
-    for action in actions {
-        let _ = writeln!(trace, "{action}");
+fn tell(outputs: Vec<Output>, trace: &mut String) {
+    for output in outputs {
+        let _ = writeln!(trace, "{}", crate::common::describe(&output));
     }
 }
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use mles_sansio::access::{Denial, Rights, Rules};
 use mles_sansio::publish::Rejection;
 use mles_sansio::{
-    Action, CloseReason, Config, ConnId, Event, Frame, Input, Notice, Output, Violation,
+    Action, CloseReason, Closing, Config, ConnId, Event, Frame, Input, Notice, Output, Violation,
 };
 
-use crate::common::{World, frame, refusal, text};
+use crate::common::{World, frame, text};
 use crate::recording::inputs::{caller, header, rule};
 
 /// A node on which the key `red` may read `room`, and `blue` may write there. Connection 1 is open.
@@ -71,8 +71,16 @@ fn handle_reports_a_refusal_as_a_violation_and_a_decision() {
         ("red", Violation::AuthMismatch, Denial::OtherChannel),
         ("", Violation::AuthMissing, Denial::NoKey),
     ] {
-        let (actions, decisions) = world().decide(join("hall", key));
-        assert_eq!(actions, refusal(1, violation));
+        let World { mut node, now } = world();
+        let mut actions = node.handle(now, join("hall", key));
+        let decisions = Vec::from_iter(actions.take_decisions());
+        let conn = ConnId(1);
+        let why = Closing::Violation(violation);
+        let notice = Action::Notice(Notice::Violated { conn, violation });
+        assert_eq!(
+            Vec::from_iter(actions),
+            [notice, Action::Close { conn, why }]
+        );
         assert!(matches!(&decisions[..], [it] if it.denial == Some(denial)));
     }
 }

@@ -1,6 +1,6 @@
 //! Close reasons and debug output.
 
-use mles_sansio::{Action, Closing, Config, Frame, Key, Violation};
+use mles_sansio::{Closing, Config, Frame, Key, Output, Violation};
 
 use crate::common::{World, text};
 
@@ -34,19 +34,15 @@ fn debug_output_hides_secrets() {
     let first = r#"{"uid":"alice","channel":"example","auth":"cddd69d5f9771d66"}"#;
     let header = mles_sansio::header::parse(&Frame::text(first));
     assert!(!format!("{header:?}").contains("cddd69"));
-    // A3.1: the actions of the join do not contain it either.
+    // A3.1: the outputs of the join do not contain it either.
     let mut world = World::new(Config {
         store_history: true,
         ..config
     });
     assert_eq!(world.open(1), []);
-    let actions = world.event(text(1, first));
-    assert!(
-        actions
-            .iter()
-            .any(|a| matches!(a, Action::StoreHistory { .. }))
-    );
-    assert!(!format!("{actions:?}").contains("cddd69"));
+    let outputs = world.event(text(1, first));
+    assert!(outputs.iter().any(|a| matches!(a, Output::Store { .. })));
+    assert!(!format!("{outputs:?}").contains("cddd69"));
     // A2.7: an empty key is not a key.
     assert_eq!(Key::new(b""), None);
 }

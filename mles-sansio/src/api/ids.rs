@@ -33,7 +33,7 @@ pub struct DialId(pub u64);
 
 /// Identifies a channel. To the runtime it is a group of connections: the channel's members.
 ///
-/// The runtime keeps the groups, so that a broadcast is a single action. Ids are never reused.
+/// The runtime keeps the groups, so that a broadcast is a single output. Ids are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupId(pub u64);
 

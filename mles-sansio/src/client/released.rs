@@ -48,6 +48,7 @@ impl SortedOutputs {
 ///
 /// These methods keep working. Their [`ClientActions`] are incomplete: pings, envelopes and skipped
 /// messages each need another call. New programs use [`step`](Self::step).
+#[doc(hidden)]
 impl Client {
     fn step_and_sort(&mut self, now: Now, input: ClientInput) -> ClientActions<'_> {
         self.handle_input(now.mono, input);
@@ -140,6 +141,7 @@ impl Client {
 /// An output of [`Client::handle`]. New programs use [`ClientOutput`], which also covers the
 /// optional features.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[doc(hidden)]
 pub enum ClientAction {
     /// Open a connection: TCP, TLS, and the upgrade with the subprotocol. Report `Opened` or
     /// `Failed`.
@@ -183,6 +185,7 @@ pub enum ClientAction {
 /// The actions of one event, in order; see [`Actions`](crate::Actions).
 #[derive(Debug)]
 #[must_use = "actions that are not executed are lost"]
+#[doc(hidden)]
 pub struct ClientActions<'a>(&'a mut VecDeque<(ClientAction, Option<Envelope>)>);
 
 impl ClientActions<'_> {

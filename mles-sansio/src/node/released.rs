@@ -95,6 +95,7 @@ impl SortedOutputs {
 ///
 /// These methods keep working. Their [`Actions`] are incomplete: the reason of a refusal, date
 /// corrections and notifications each need another call. New programs use [`step`](Self::step).
+#[doc(hidden)]
 impl Node {
     fn step_and_sort(&mut self, now: Now, input: Input) -> &mut SortedOutputs {
         self.handle_input(now, input);

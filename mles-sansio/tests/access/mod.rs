@@ -8,26 +8,29 @@ mod random_runs;
 use std::sync::Arc;
 
 use mles_sansio::access::{Channels, Decision, Denial, Rights, Rule, Rules};
-use mles_sansio::{Action, Event, Key, Violation, header};
+use mles_sansio::{Input, Key, Output, Violation, header};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::common::{World, frame};
 
-/// The actions and the decisions of one call.
-pub(crate) type Outcome = (Vec<Action>, Vec<Decision>);
+/// The outputs of one step, with the decisions apart.
+pub(crate) type Outcome = (Vec<Output>, Vec<Decision>);
 
 impl World {
     pub(crate) fn set_rules(&mut self, rules: Vec<Rule>) -> Outcome {
         let rules = Rules::new(rules).with_resemblance(fold);
-        let mut actions = self.node.set_rules(self.now, Arc::new(rules));
-        let decisions = actions.take_decisions().collect();
-        (actions.collect(), decisions)
+        self.decide(Input::SetRules(Arc::new(rules)))
     }
 
-    pub(crate) fn decide(&mut self, event: Event) -> Outcome {
-        let mut actions = self.node.handle(self.now, event);
-        let decisions = actions.take_decisions().collect();
-        (actions.collect(), decisions)
+    pub(crate) fn decide(&mut self, input: impl Into<Input>) -> Outcome {
+        let (mut others, mut decisions) = Outcome::default();
+        for output in self.step(input) {
+            match output {
+                Output::Decision(decision) => decisions.push(decision),
+                other => others.push(other),
+            }
+        }
+        (others, decisions)
     }
 
     /// Opens a connection and sends a header for the channel `room`.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::{Action, BATCH, Closing, Event};
+use mles_sansio::{BATCH, Closing, Event, Output};
 
 use super::{padding, rule};
 use crate::common::{World, broadcasts, closing, lost};
@@ -16,14 +16,14 @@ fn crowded(mut world: World, clients: u64) -> (World, Vec<u64>) {
     (world, at_once)
 }
 
-fn joined(actions: &[Action]) -> Vec<u64> {
-    let resumed = |action: &Action| {
-        let Action::Resume { conn, .. } = action else {
+fn joined(outputs: &[Output]) -> Vec<u64> {
+    let resumed = |output: &Output| {
+        let Output::Resume { conn, .. } = output else {
             return None;
         };
         Some(conn.0)
     };
-    actions.iter().filter_map(resumed).collect()
+    outputs.iter().filter_map(resumed).collect()
 }
 
 #[test]
@@ -32,9 +32,9 @@ fn headers_are_checked_in_order_and_messages_pass_them() {
     assert!((1..10).contains(&order.len()), "{order:?}");
     assert_eq!(broadcasts(&world.receive(0, "hi")), 1);
     world.event(lost(30));
-    for (_, actions) in world.timeouts(Duration::from_millis(100)) {
-        assert!(joined(&actions).len() < 10);
-        order.extend(joined(&actions));
+    for (_, outputs) in world.timeouts(Duration::from_millis(100)) {
+        assert!(joined(&outputs).len() < 10);
+        order.extend(joined(&outputs));
     }
     assert_eq!(order, Vec::from_iter((0..60).filter(|conn| *conn != 30)));
 }
@@ -42,8 +42,8 @@ fn headers_are_checked_in_order_and_messages_pass_them() {
 #[test]
 fn shutdown_closes_headers_that_wait() {
     let (mut world, _) = crowded(World::with(|_| {}), 20);
-    let actions = world.event(Event::Shutdown);
-    assert!((0..20).all(|conn| closing(&actions, conn) == Some(Closing::Restarting)));
+    let outputs = world.event(Event::Shutdown);
+    assert!((0..20).all(|conn| closing(&outputs, conn) == Some(Closing::Restarting)));
     assert_eq!(world.wait(Duration::from_secs(1)), []);
 }
 

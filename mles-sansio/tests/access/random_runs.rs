@@ -1,11 +1,11 @@
-//! Seeded histories of rules, clocks and clients. Each action is checked against the oracle.
+//! Seeded histories of rules, clocks and clients. Each output is checked against the oracle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Denial, Rights, Rule};
 use mles_sansio::envelope::{self, Enveloped};
-use mles_sansio::{Action, ConnId, Event, Frame, GroupId, Key, Seed, header};
+use mles_sansio::{CloseReason, Closing, ConnId, Event, Frame, GroupId, Key, Output, Seed, header};
 
 use super::oracle::{ALL, Claim, End, May, NONE};
 use super::{Outcome, key, padding, rule};
@@ -79,7 +79,7 @@ impl Run<'_> {
         let outcome = self.world.decide(event.clone());
         if let Some(twin) = &mut self.twin {
             twin.now = self.world.now;
-            assert_eq!(twin.event(event.clone()), outcome.0);
+            assert_eq!(twin.event(event.clone()), without_rules(&outcome.0));
         }
         self.check(Some(&event), &outcome);
     }
@@ -185,7 +185,7 @@ impl Run<'_> {
         ends
     }
 
-    fn check(&mut self, event: Option<&Event>, (actions, decisions): &Outcome) {
+    fn check(&mut self, event: Option<&Event>, (outputs, decisions): &Outcome) {
         let mut ends = self.predict(event);
         let message = event.and_then(|event| {
             let Event::Frame { conn, .. } = event else {
@@ -199,13 +199,13 @@ impl Run<'_> {
         let (rules, unix) = (self.rules.clone(), self.world.now.unix);
         // A client whose header has waited gets its rights when it joins.
         for (&conn, client) in self.clients.iter_mut().filter(|(_, it)| it.may.is_none()) {
-            let resume = Action::Resume {
+            let resume = Output::Resume {
                 conn: ConnId(conn),
                 link: false,
             };
             let stay = client.claim.stay((&rules, unix), ALL, (false, false));
             let join = client.claim.join(&rules, unix);
-            if actions.contains(&resume) {
+            if outputs.contains(&resume) {
                 client.may = Some(
                     client
                         .claim
@@ -217,7 +217,7 @@ impl Run<'_> {
                         .filter(|it| **it == Event::Timeout)
                         .map(|_| "queue".into()),
                 );
-            } else if self.is_slow && closing(actions, conn).is_some_and(|it| it.code() == 4001) {
+            } else if self.is_slow && closing(outputs, conn).is_some_and(|it| it.code() == 4001) {
                 let decision = decisions.iter().find(|it| it.conn.0 == conn);
                 let end = End::Denied(
                     decision
@@ -228,17 +228,17 @@ impl Run<'_> {
                 ends.insert(conn, end);
             }
         }
-        for action in actions {
+        for output in outputs {
             let mut receivers = Vec::new();
-            if let Action::Send { conn, frames } = action {
+            if let Output::Send { conn, frames } = output {
                 receivers.extend(frames.iter().map(|frame| (conn.0, frame)));
-            } else if let Action::Replay { conn, frames } = action {
+            } else if let Output::Replay { conn, frames } = output {
                 receivers.extend(frames.iter().map(|frame| (conn.0, frame)));
-            } else if let Action::Broadcast {
+            } else if let Output::Broadcast {
                 group,
                 except,
                 frames,
-            } = action
+            } = output
             {
                 let members = self
                     .clients
@@ -247,20 +247,20 @@ impl Run<'_> {
                 for (&conn, _) in members.filter(|(conn, _)| *except != Some(ConnId(**conn))) {
                     receivers.extend(frames.iter().map(|frame| (conn, frame)));
                 }
-            } else if let Action::Join { conn, group } = action
+            } else if let Output::Join { conn, group } = output
                 && let Some(client) = self.clients.get_mut(&conn.0)
             {
                 client.group = Some(*group);
                 if event == Some(&Event::Timeout) && client.is_member {
                     self.note("history wait");
                 }
-            } else if let Action::Resume { conn, .. } = action {
+            } else if let Output::Resume { conn, .. } = output {
                 assert!(!ends.contains_key(&conn.0), "A4.2: {conn:?} joins");
                 self.clients.get_mut(&conn.0).unwrap().is_member = true;
                 decided.push((conn.0, None, false));
-            } else if let Action::StoreHistory { entry, .. } = action {
-                stored += usize::from(entry.frame == Frame::text("hi"));
-            } else if let Action::Close { conn, why } = action
+            } else if let Output::Store { record, .. } = output {
+                stored += usize::from(record.frame == Frame::text("hi"));
+            } else if let Output::Close { conn, why } = output
                 && let Some(client) = self.clients.remove(&conn.0)
             {
                 match ends.remove(&conn.0) {
@@ -376,4 +376,28 @@ fn sessions_have_the_rights_of_the_rules_at_each_moment() {
         answer with read false, receipt with read false, mark with read false, gap with read true";
     let missing = wanted.split(", ").filter(|it| !reached.contains(*it));
     assert_eq!(Vec::from_iter(missing), [""; 0]);
+}
+
+/// The outputs as a node without rules emits them: it names no rule, and a refusal is a violation.
+fn without_rules(outputs: &[Output]) -> Vec<Output> {
+    let convert = |output| match output {
+        Output::Store {
+            channel, record, ..
+        } => vec![Output::Store {
+            channel,
+            record,
+            who: None,
+        }],
+        Output::Close {
+            conn,
+            why: why @ CloseReason::Denied(_),
+        } => {
+            let Closing::Violation(violation) = why.closing() else {
+                panic!("{why:?} is no violation");
+            };
+            common::refusal(conn.0, violation)
+        }
+        other => vec![other],
+    };
+    outputs.iter().cloned().flat_map(convert).collect()
 }

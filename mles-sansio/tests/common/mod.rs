@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node,
-    NodeId, Notice, Now, Output, Role, Seed, Source, Timer, Violation,
+    Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node, NodeId,
+    Notice, Now, Output, Role, Seed, Source, Timer, Violation,
 };
 
 /// The wall clock at the start, in microseconds.
@@ -46,9 +46,8 @@ impl World {
         self.node.step(self.now, input).collect()
     }
 
-    /// Handles one event with the released method.
-    pub(crate) fn event(&mut self, event: Event) -> Vec<Action> {
-        self.node.handle(self.now, event).collect()
+    pub(crate) fn event(&mut self, event: Event) -> Vec<Output> {
+        self.step(event)
     }
 
     /// Advances the time without handling timeouts.
@@ -58,13 +57,13 @@ impl World {
     }
 
     /// Advances the time and handles all timeouts.
-    pub(crate) fn wait(&mut self, span: Duration) -> Vec<Action> {
+    pub(crate) fn wait(&mut self, span: Duration) -> Vec<Output> {
         let timeouts = self.timeouts(span).into_iter();
-        timeouts.flat_map(|(_, actions)| actions).collect()
+        timeouts.flat_map(|(_, outputs)| outputs).collect()
     }
 
-    /// As `wait`, but returns the time and actions of each timeout.
-    pub(crate) fn timeouts(&mut self, span: Duration) -> Vec<(Instant, Vec<Action>)> {
+    /// As `wait`, but returns the time and outputs of each timeout.
+    pub(crate) fn timeouts(&mut self, span: Duration) -> Vec<(Instant, Vec<Output>)> {
         let until = self.now.mono + span;
         let mut timeouts = Vec::new();
         while self.advance_to_timer(until) {
@@ -85,8 +84,8 @@ impl World {
         self.waits().is_some_and(|(left, _)| left.is_zero())
     }
 
-    /// Handles timeouts until none is due. Returns the actions of each.
-    pub(crate) fn settle(&mut self) -> Vec<Vec<Action>> {
+    /// Handles timeouts until none is due. Returns the outputs of each.
+    pub(crate) fn settle(&mut self) -> Vec<Vec<Output>> {
         let mut steps = Vec::new();
         while self.is_due() {
             steps.push(self.event(Event::Timeout));
@@ -95,12 +94,12 @@ impl World {
         steps
     }
 
-    pub(crate) fn open(&mut self, conn: u64) -> Vec<Action> {
+    pub(crate) fn open(&mut self, conn: u64) -> Vec<Output> {
         self.event(open(conn))
     }
 
     /// Opens a connection and sends its header.
-    pub(crate) fn join(&mut self, conn: u64, uid: &str, channel: &str) -> Vec<Action> {
+    pub(crate) fn join(&mut self, conn: u64, uid: &str, channel: &str) -> Vec<Output> {
         assert_eq!(self.open(conn), []);
         self.event(header(conn, uid, channel))
     }
@@ -143,39 +142,50 @@ pub(crate) fn open_peering_with(change: impl FnOnce(&mut Config)) -> Config {
     config
 }
 
+/// An output as a line of a log or a scenario file. Only the older type has such a form.
+pub(crate) fn describe(output: &Output) -> String {
+    match mles_sansio::Action::try_from(output.clone()) {
+        Ok(action) => action.to_string(),
+        Err(Output::Store {
+            channel, record, ..
+        }) => format!("store {channel}: {}", record.entry),
+        Err(other) => format!("{other:?}"),
+    }
+}
+
 pub(crate) fn text_of(frame: &Frame) -> String {
     String::from_utf8_lossy(&frame.payload).into_owned()
 }
 
-/// How many sessions the actions mark as lagging.
-pub(crate) fn lags(actions: &[Action]) -> usize {
-    let lags = |action: &&Action| matches!(action, Action::Notice(Notice::Lagging { .. }));
-    actions.iter().filter(lags).count()
+/// How many sessions the outputs mark as lagging.
+pub(crate) fn lags(outputs: &[Output]) -> usize {
+    let lags = |output: &&Output| matches!(output, Output::Notice(Notice::Lagging { .. }));
+    outputs.iter().filter(lags).count()
 }
 
-pub(crate) fn broadcasts(actions: &[Action]) -> usize {
-    let broadcasts = |action: &&Action| matches!(action, Action::Broadcast { .. });
-    actions.iter().filter(broadcasts).count()
+pub(crate) fn broadcasts(outputs: &[Output]) -> usize {
+    let broadcasts = |output: &&Output| matches!(output, Output::Broadcast { .. });
+    outputs.iter().filter(broadcasts).count()
 }
 
-/// Why the actions close this connection, if they do.
-pub(crate) fn closing(actions: &[Action], conn: u64) -> Option<Closing> {
-    actions.iter().find_map(|action| {
-        let Action::Close { conn: closed, why } = action else {
+/// Why the outputs close this connection, if they do.
+pub(crate) fn closing(outputs: &[Output], conn: u64) -> Option<Closing> {
+    outputs.iter().find_map(|output| {
+        let Output::Close { conn: closed, why } = output else {
             return None;
         };
-        (closed.0 == conn).then_some(*why)
+        (closed.0 == conn).then_some(why.closing())
     })
 }
 
-/// The actions for a violation before the join: a notice and a close frame, and nothing for others.
-pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Action> {
+/// The outputs for a violation before the join: a notice and a close frame, and nothing for others.
+pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Output> {
     let conn = ConnId(conn);
     vec![
-        Action::Notice(Notice::Violated { conn, violation }),
-        Action::Close {
+        Output::Notice(Notice::Violated { conn, violation }),
+        Output::Close {
             conn,
-            why: Closing::Violation(violation),
+            why: Closing::Violation(violation).into(),
         },
     ]
 }

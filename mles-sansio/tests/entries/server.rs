@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, Config, Frame};
+use mles_sansio::{Config, Frame, Output};
 use serde_json::Value;
 
 use crate::common::{World, lost, open_peering, restored, text};
@@ -167,13 +167,13 @@ fn the_numbers_of_a_bounded_number_of_ended_sessions_are_kept() {
     let mut is_known = |uid: &str| {
         let conn = conns.next().unwrap();
         world.open(conn);
-        let actions = world.event(text(conn, &header(uid, r#","sent":0"#)));
+        let outputs = world.event(text(conn, &header(uid, r#","sent":0"#)));
         world.event(text(conn, "m"));
         world.event(lost(conn));
         let is_k0 = |frame: &Frame| frame.payload == "{\"accepted\":0}\n";
-        !actions
+        !outputs
             .iter()
-            .any(|it| matches!(it, Action::Send { frames, .. } if frames.iter().any(is_k0)))
+            .any(|it| matches!(it, Output::Send { frames, .. } if frames.iter().any(is_k0)))
     };
     for uid in 0..20_000 {
         assert!(!is_known(&uid.to_string()));
@@ -192,9 +192,9 @@ fn joiners_share_the_frames_of_a_replay_and_envelopes_cost_nothing() {
     let ends = [(2, "alice"), (3, "carol")].map(|(conn, uid)| {
         bare.join(conn, uid, "c");
         world.open(conn);
-        let actions = world.event(text(conn, &header(uid, "")));
-        actions.iter().find_map(|action| {
-            let Action::Replay { frames, .. } = action else {
+        let outputs = world.event(text(conn, &header(uid, "")));
+        outputs.iter().find_map(|output| {
+            let Output::Replay { frames, .. } = output else {
                 return None;
             };
             Some(frames[1].payload.as_ptr_range().end)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Action, Event, Frame, NodeId};
+use mles_sansio::{Event, Frame, NodeId, Output};
 
 use super::frames::{done, join, label};
 use super::harness::{A, B, C, announcement, sent_to};
@@ -30,7 +30,7 @@ fn summary(frames: &[String]) -> Vec<String> {
 }
 
 /// Reads everything from a link and returns it.
-fn drain(world: &mut World, conn: u64, first: &[Action]) -> Vec<String> {
+fn drain(world: &mut World, conn: u64, first: &[Output]) -> Vec<String> {
     let mut frames = sent_to(first, conn);
     for _ in 0..1000 {
         let timeout = world.is_due();
@@ -81,11 +81,11 @@ fn late_messages_are_sent_in_history_order() {
         world.link_below(2, B);
         world.link_below(3, NodeId(0xd));
         world.receive(3, &join(NodeId(0xd), "room", &[]));
-        let actions = world.receive(2, &join(B, "room", &[]));
+        let outputs = world.receive(2, &join(B, "room", &[]));
         let ts = world.now.unix;
-        drain(&mut world, 2, &actions);
-        let actions = world.message(3, &label("eve", "room", C, 1, ts + 900), "new");
-        assert_eq!(drain(&mut world, 2, &actions), ["new"]);
+        drain(&mut world, 2, &outputs);
+        let outputs = world.message(3, &label("eve", "room", C, 1, ts + 900), "new");
+        assert_eq!(drain(&mut world, 2, &outputs), ["new"]);
         // One batch is on the way. Nothing else is sent until it is written.
         let first = world.message(3, &label("eve", "room", C, 2, ts + 901), "newer");
         let mut expected = vec!["newer".to_owned()];
@@ -107,20 +107,20 @@ fn entries_restored_later_are_for_joiners_and_peers() {
     let mut world = World::new(open_peering());
     world.enter(1, "alice", "room");
     world.link_below(2, B);
-    let actions = world.receive(2, &join(B, "room", &[]));
-    drain(&mut world, 2, &actions);
+    let outputs = world.receive(2, &join(B, "room", &[]));
+    drain(&mut world, 2, &outputs);
     // The peer gets each once, alice none.
     let mut sent = Vec::new();
     for seq in [1, 2, 2, 3] {
-        let actions = world.event(restored("room", "old", seq, world.now.unix - 1000 + seq));
-        assert_eq!(broadcasts(&actions), 0, "{actions:?}");
-        sent.extend(drain(&mut world, 2, &actions));
+        let outputs = world.event(restored("room", "old", seq, world.now.unix - 1000 + seq));
+        assert_eq!(broadcasts(&outputs), 0, "{outputs:?}");
+        sent.extend(drain(&mut world, 2, &outputs));
     }
     assert_eq!(sent, ["hello", "hello", "hello"]);
-    let actions = world.join(3, "bob", "room");
+    let outputs = world.join(3, "bob", "room");
     let announced = announcement("alice");
     assert_eq!(
-        sent_to(&actions, 3),
+        sent_to(&outputs, 3),
         ["hello", "hello", "hello", &*announced]
     );
 }
@@ -134,8 +134,8 @@ fn channels_with_members_are_joined_first() {
     }
     world.enter(2, "alice", "room");
     world.enter(3, "bob", "500");
-    let actions = world.link_above(1, A, &[]);
-    let joins = drain(&mut world, 1, &actions);
+    let outputs = world.link_above(1, A, &[]);
+    let joins = drain(&mut world, 1, &outputs);
     assert_eq!(joins.len(), 1001);
     assert_eq!(joins[..3], ["join 500", "join room", "join 0"]);
 }
@@ -146,8 +146,8 @@ fn done_follows_all_messages() {
     let mut world = World::new(open_peering());
     world.restore("room", 200);
     world.link_below(2, B);
-    let actions = world.receive(2, &join(B, "room", &[]));
-    let said = drain(&mut world, 2, &actions);
+    let outputs = world.receive(2, &join(B, "room", &[]));
+    let said = drain(&mut world, 2, &outputs);
     assert_eq!(said.len(), 202);
     assert_eq!((&*said[0], &*said[201]), ("join room", "done room"));
 }
@@ -158,16 +158,16 @@ fn an_unused_channel_is_sent_upstream_and_left() {
     // has sent everything.
     let mut world = World::new(open_peering_with(|it| it.peering.linger = Duration::ZERO));
     world.restore("room", 200);
-    let actions = world.link_above(1, A, &[]);
-    assert_eq!(drain(&mut world, 1, &actions), ["join room"]);
-    let actions = world.receive(1, &join(A, "room", &[]));
+    let outputs = world.link_above(1, A, &[]);
+    assert_eq!(drain(&mut world, 1, &outputs), ["join room"]);
+    let outputs = world.receive(1, &join(A, "room", &[]));
     // A client joins and leaves meanwhile.
     world.enter(2, "alice", "room");
     world.event(lost(2));
-    let said = drain(&mut world, 1, &actions);
+    let said = drain(&mut world, 1, &outputs);
     assert_eq!(said.len(), 201, "and no word of leaving: {:?}", said.last());
-    let actions = world.receive(1, &done(A, "room"));
-    assert_eq!(drain(&mut world, 1, &actions), ["leave room"]);
+    let outputs = world.receive(1, &done(A, "room"));
+    assert_eq!(drain(&mut world, 1, &outputs), ["leave room"]);
     // Later messages of the upper end on this channel are ignored.
     let ts = world.now.unix;
     world.message(1, &label("eve", "room", C, 1, ts), "late");
@@ -175,8 +175,8 @@ fn an_unused_channel_is_sent_upstream_and_left() {
     // The same, with all messages still unsent when the upper end is done.
     let mut world = World::new(open_peering_with(|it| it.peering.linger = Duration::ZERO));
     world.restore("room", 200);
-    let actions = world.link_above(1, A, &[]);
-    assert_eq!(summary(&sent_to(&actions, 1)), ["join room"]);
+    let outputs = world.link_above(1, A, &[]);
+    assert_eq!(summary(&sent_to(&outputs, 1)), ["join room"]);
     world.receive(1, &join(A, "room", &[]));
     world.receive(1, &done(A, "room"));
     let said = drain(&mut world, 1, &[]);
@@ -190,11 +190,11 @@ fn oversized_payloads_are_not_sent() {
     let mut world = World::new(open_peering());
     world.link_below(2, B);
     world.enter(1, "alice", "room");
-    let actions = world.receive(2, &join(B, "room", &[]));
-    assert_eq!(sent_to(&actions, 2).len(), 4, "reply, announcement, done");
+    let outputs = world.receive(2, &join(B, "room", &[]));
+    assert_eq!(sent_to(&outputs, 2).len(), 4, "reply, announcement, done");
     world.event(replayed(2));
     world.event(text(1, &"x".repeat(1001)));
     assert_eq!(world.node.stats().link_too_big, 1);
-    let actions = world.event(text(1, &"y".repeat(1000)));
-    assert_eq!(sent_to(&actions, 2)[1].len(), 1000);
+    let outputs = world.event(text(1, &"y".repeat(1000)));
+    assert_eq!(sent_to(&outputs, 2)[1].len(), 1000);
 }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Action, BATCH, Config, ConnId, Event, Frame, PeerId, Role, Seed};
+use mles_sansio::{BATCH, Config, ConnId, Event, Frame, Output, PeerId, Role, Seed};
 
 use super::frames::{NONCES, done, join};
 use super::harness::{A, dialed, sent_to};
@@ -34,7 +34,7 @@ struct Pair {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Most {
-    actions: usize,
+    outputs: usize,
     frames: usize,
     bytes: usize,
 }
@@ -50,18 +50,18 @@ impl Pair {
         }
     }
 
-    fn event(&mut self, at: usize, event: Event) -> Vec<Action> {
-        let actions = self.nodes[at].event(event);
+    fn event(&mut self, at: usize, event: Event) -> Vec<Output> {
+        let outputs = self.nodes[at].event(event);
         let link = ConnId(self.conn);
-        self.most.actions = self.most.actions.max(actions.len());
-        for action in &actions {
+        self.most.outputs = self.most.outputs.max(outputs.len());
+        for output in &outputs {
             let mut go: Vec<Frame> = Vec::new();
-            if let Action::Send { conn, frames } = action
+            if let Output::Send { conn, frames } = output
                 && *conn == link
             {
                 go = frames.iter().cloned().collect();
             }
-            if let Action::Replay { conn, frames } = action
+            if let Output::Replay { conn, frames } = output
                 && *conn == link
             {
                 go = frames.to_vec();
@@ -72,7 +72,7 @@ impl Pair {
             }
             self.wires[1 - at].extend(go);
         }
-        actions
+        outputs
     }
 
     /// The first node dials the second.
@@ -81,7 +81,7 @@ impl Pair {
         let peer = PeerId(1);
         while !self
             .event(0, Event::Timeout)
-            .contains(&Action::Dial { peer })
+            .contains(&Output::Dial { peer })
         {
             let next = self.nodes[0].waits().expect("a dial").0;
             self.nodes[0].advance(next);
@@ -158,7 +158,7 @@ fn ten_thousand_channels_are_joined_again() {
         assert!(count(1) >= 2);
     }
     let most = pair.most;
-    assert!(most.actions <= 2 * BATCH, "{most:?}");
+    assert!(most.outputs <= 2 * BATCH, "{most:?}");
     assert!(
         most.frames <= FRAMES + 2 && most.bytes <= BYTES + 100_000,
         "{most:?}"
@@ -176,7 +176,7 @@ fn ten_thousand_channels_are_joined_again() {
         entries.filter(|it| it.frame.payload == "news").count()
     };
     assert_eq!([news(0), news(1)], [1, 1]);
-    assert!(pair.most.actions <= 2 * BATCH && pair.most.frames <= FRAMES + 2);
+    assert!(pair.most.outputs <= 2 * BATCH && pair.most.frames <= FRAMES + 2);
     // All but two channels are unused, so they are left again (C1.3).
     let stats = pair.nodes[1].node.stats();
     assert_eq!(stats.channels, CHANNELS as u64);
@@ -187,19 +187,19 @@ fn channels_without_news_are_skipped_in_batches() {
     // The upper end already has everything, and states that for all channels before the node sends
     // anything. Ten thousand channels are then checked in vain, but not in one event.
     let mut world = full(1);
-    let mut actions = world.link_above(9, A, &[]);
+    let mut outputs = world.link_above(9, A, &[]);
     let mut joins = Vec::new();
     // All joins except the last batch are read. Channels in use come first; the others are checked
     // in batches, too.
     loop {
-        actions.extend(world.settle().concat());
+        outputs.extend(world.settle().concat());
         let before = joins.len();
-        let sent = sent_to(&actions, 9).into_iter();
+        let sent = sent_to(&outputs, 9).into_iter();
         joins.extend(sent.filter_map(|text| wire::parse(&Frame::text(text))));
         if joins.len() >= CHANNELS || joins.len() == before {
             break;
         }
-        actions = world.event(replayed(9));
+        outputs = world.event(replayed(9));
     }
     assert_eq!(joins.len(), CHANNELS);
     for frame in joins {
@@ -231,10 +231,10 @@ fn many_members_wait_for_history() {
     let first = world.receive(9_999, &done(A, "room"));
     let timeouts = world.settle();
     let mut served = Vec::new();
-    for actions in std::iter::once(&first).chain(&timeouts) {
+    for outputs in std::iter::once(&first).chain(&timeouts) {
         let mut count = 0;
-        for action in actions {
-            if let Action::Replay { conn, frames } = action
+        for output in outputs {
+            if let Output::Replay { conn, frames } = output
                 && conn.0 != 9_999
             {
                 served.push(*conn);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, Entry, NodeId};
+use mles_sansio::{Entry, NodeId, Output};
 
 use super::frames::{done, join};
 use super::harness::{A, B, Linked, closes, sent_to};
@@ -11,9 +11,9 @@ use crate::common::{lost, open_peering, open_peering_with, restored, text};
 const HOUR: u64 = 3_600_000_000;
 const DAY: u64 = 24 * HOUR;
 
-/// The payloads of the messages that the actions send to a link, without headers and announcements.
-fn said(actions: &[Action], conn: u64) -> Vec<String> {
-    let mut sent = sent_to(actions, conn);
+/// The payloads of the messages that the outputs send to a link, without headers and announcements.
+fn said(outputs: &[Output], conn: u64) -> Vec<String> {
+    let mut sent = sent_to(outputs, conn);
     sent.retain(|text| !text.starts_with('{'));
     sent
 }
@@ -112,9 +112,9 @@ fn nothing_leaves_with_a_date_of_a_clock_that_was_set() {
         node.link_below(2, B);
         node.receive(2, &join(B, "room", &[]));
         node.world.now.unix += wrong;
-        let actions = node.event(text(1, "wrong"));
+        let outputs = node.event(text(1, "wrong"));
         assert_eq!(
-            (closes(&actions, 2), said(&actions, 2)),
+            (closes(&outputs, 2), said(&outputs, 2)),
             (Some(1012), vec![])
         );
         node.world.now.unix -= wrong;
@@ -154,11 +154,13 @@ fn a_store_can_follow_a_correction() {
     node.world.enter(1, "bob", "room");
     node.world.now.unix -= 40 * DAY;
     node.link_below(2, B);
-    node.links.clear(); // The join is the last event.
     let history =
         |node: &Linked| -> Vec<Entry> { node.world.node.history("room").cloned().collect() };
     let mut stored = history(&node);
-    node.receive(2, &join(B, "room", &[]));
+    // The older form of `step` reports corrections separately.
+    let now = node.world.now;
+    let event = text(2, &join(B, "room", &[]));
+    node.world.node.handle(now, event).for_each(drop);
     let corrections = node.world.node.date_corrections();
     assert_eq!(corrections.len(), 1);
     for entry in &mut stored {
@@ -166,7 +168,7 @@ fn a_store_can_follow_a_correction() {
     }
     stored.sort_by_key(Entry::order);
     assert_eq!((&*corrections[0].channel, stored), ("room", history(&node)));
-    node.event(text(1, "next"));
+    node.world.node.handle(now, text(1, "next")).for_each(drop);
     assert_eq!(node.world.node.date_corrections(), []);
 }
 

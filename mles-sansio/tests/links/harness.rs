@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, Closing, Config, DialFault, Event, NodeId, PeerId, Role};
+use mles_sansio::{Closing, Config, DialFault, Event, NodeId, Output, PeerId, Role};
 
 use super::frames::{NONCES, handshake, label};
 use crate::common::{self, World, closing, opened, restored, text, text_of};
@@ -15,15 +15,15 @@ pub(crate) const C: NodeId = NodeId(0xc);
 
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
-/// What the actions send to a connection.
-pub(crate) fn sent_to(actions: &[Action], to: u64) -> Vec<String> {
+/// What the outputs send to a connection.
+pub(crate) fn sent_to(outputs: &[Output], to: u64) -> Vec<String> {
     let mut said = Vec::new();
-    for action in actions {
-        if let Action::Send { conn, frames } = action
+    for output in outputs {
+        if let Output::Send { conn, frames } = output
             && conn.0 == to
         {
             said.extend(frames.iter().map(text_of));
-        } else if let Action::Replay { conn, frames } = action
+        } else if let Output::Replay { conn, frames } = output
             && conn.0 == to
         {
             said.extend(frames.iter().map(text_of));
@@ -32,9 +32,9 @@ pub(crate) fn sent_to(actions: &[Action], to: u64) -> Vec<String> {
     said
 }
 
-/// The code with which the actions close a connection.
-pub(crate) fn closes(actions: &[Action], conn: u64) -> Option<u16> {
-    closing(actions, conn).map(Closing::code)
+/// The code with which the outputs close a connection.
+pub(crate) fn closes(outputs: &[Output], conn: u64) -> Option<u16> {
+    closing(outputs, conn).map(Closing::code)
 }
 
 pub(crate) fn announcement(uid: &str) -> String {
@@ -53,28 +53,28 @@ pub(crate) fn unreachable(peer: PeerId) -> Event {
 
 impl World {
     /// A text frame arrives.
-    pub(crate) fn receive(&mut self, conn: u64, frame: &str) -> Vec<Action> {
+    pub(crate) fn receive(&mut self, conn: u64, frame: &str) -> Vec<Output> {
         self.event(text(conn, frame))
     }
 
     /// A message arrives on a link.
-    pub(crate) fn message(&mut self, conn: u64, label: &str, payload: &str) -> Vec<Action> {
+    pub(crate) fn message(&mut self, conn: u64, label: &str, payload: &str) -> Vec<Output> {
         assert_eq!(self.receive(conn, label), []);
         self.receive(conn, payload)
     }
 
     /// A peer links below the node.
-    pub(crate) fn link_below(&mut self, conn: u64, uid: NodeId) -> Vec<Action> {
+    pub(crate) fn link_below(&mut self, conn: u64, uid: NodeId) -> Vec<Output> {
         assert_eq!(self.event(opened(conn, Role::Peer(NONCES))), []);
         self.receive(conn, &handshake(uid, &[], self.now.unix))
     }
 
     /// The node links below a peer.
-    pub(crate) fn link_above(&mut self, conn: u64, uid: NodeId, path: &[NodeId]) -> Vec<Action> {
+    pub(crate) fn link_above(&mut self, conn: u64, uid: NodeId, path: &[NodeId]) -> Vec<Output> {
         let peer = PeerId(u32::try_from(conn).expect("small"));
-        let mut actions = self.event(Event::Peers { peers: vec![peer] });
-        actions.extend(self.wait(Duration::ZERO));
-        assert!(actions.contains(&Action::Dial { peer }), "{actions:?}");
+        let mut outputs = self.event(Event::Peers { peers: vec![peer] });
+        outputs.extend(self.wait(Duration::ZERO));
+        assert!(outputs.contains(&Output::Dial { peer }), "{outputs:?}");
         let opening = sent_to(&self.event(dialed(conn, peer)), conn);
         assert_eq!(opening.len(), 1, "O1.2: the dialer begins");
         self.receive(conn, &handshake(uid, path, self.now.unix))
@@ -109,21 +109,21 @@ impl Linked {
     }
 
     /// Handles an event. Links report each batch as written, so all batches follow.
-    pub(crate) fn event(&mut self, event: Event) -> Vec<Action> {
-        let actions = self.world.event(event);
-        self.respond(actions)
+    pub(crate) fn event(&mut self, event: Event) -> Vec<Output> {
+        let outputs = self.world.event(event);
+        self.respond(outputs)
     }
 
-    fn respond(&mut self, mut all: Vec<Action>) -> Vec<Action> {
+    fn respond(&mut self, mut all: Vec<Output>) -> Vec<Output> {
         let mut looked = 0;
-        while let Some(action) = all.get(looked) {
+        while let Some(output) = all.get(looked) {
             looked += 1;
-            if let Action::Ping { conn } = *action
+            if let Output::Ping { conn } = *output
                 && self.answers
                 && self.links.contains(&conn.0)
             {
                 all.extend(self.world.event(Event::Pong { conn }));
-            } else if let Action::Replay { conn, .. } = *action
+            } else if let Output::Replay { conn, .. } = *output
                 && self.links.contains(&conn.0)
             {
                 all.extend(self.world.event(Event::Replayed { conn }));
@@ -133,7 +133,7 @@ impl Linked {
     }
 
     /// Advances the time and handles timeouts.
-    pub(crate) fn wait(&mut self, span: Duration) -> Vec<Action> {
+    pub(crate) fn wait(&mut self, span: Duration) -> Vec<Output> {
         let mut all = Vec::new();
         let until = self.world.now.mono + span;
         while self.world.advance_to_timer(until) {
@@ -142,24 +142,24 @@ impl Linked {
         all
     }
 
-    pub(crate) fn join(&mut self, conn: u64, uid: &str, channel: &str) -> Vec<Action> {
-        let actions = self.world.join(conn, uid, channel);
-        self.respond(actions)
+    pub(crate) fn join(&mut self, conn: u64, uid: &str, channel: &str) -> Vec<Output> {
+        let outputs = self.world.join(conn, uid, channel);
+        self.respond(outputs)
     }
 
-    pub(crate) fn link_below(&mut self, conn: u64, uid: NodeId) -> Vec<Action> {
+    pub(crate) fn link_below(&mut self, conn: u64, uid: NodeId) -> Vec<Output> {
         self.links.push(conn);
-        let actions = self.world.link_below(conn, uid);
-        self.respond(actions)
+        let outputs = self.world.link_below(conn, uid);
+        self.respond(outputs)
     }
 
-    pub(crate) fn link_above(&mut self, conn: u64, uid: NodeId, path: &[NodeId]) -> Vec<Action> {
+    pub(crate) fn link_above(&mut self, conn: u64, uid: NodeId, path: &[NodeId]) -> Vec<Output> {
         self.links.push(conn);
-        let actions = self.world.link_above(conn, uid, path);
-        self.respond(actions)
+        let outputs = self.world.link_above(conn, uid, path);
+        self.respond(outputs)
     }
 
-    pub(crate) fn receive(&mut self, conn: u64, frame: &str) -> Vec<Action> {
+    pub(crate) fn receive(&mut self, conn: u64, frame: &str) -> Vec<Output> {
         self.event(text(conn, frame))
     }
 
@@ -171,7 +171,7 @@ impl Linked {
         seq: u64,
         ts: u64,
         text: &str,
-    ) -> Vec<Action> {
+    ) -> Vec<Output> {
         assert_eq!(
             self.receive(conn, &label("alice", "room", origin, seq, ts)),
             []

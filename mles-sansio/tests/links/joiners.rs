@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, Config, ConnId, Frame};
+use mles_sansio::{Config, ConnId, Frame, Output};
 
 use super::frames::{done, join, label, leave};
 use super::harness::{A, B, Linked, announcement, closes, sent_to};
@@ -18,13 +18,13 @@ fn a_joiner_waits_for_the_upstream() {
     node.world.enter(1, "alice", "room");
     node.link_above(2, A, &[]);
     node.receive(2, &join(A, "room", &[(A, 1), (own, 1)]));
-    let actions = node.join(3, "bob", "room");
-    let bob = Action::Resume {
+    let outputs = node.join(3, "bob", "room");
+    let bob = Output::Resume {
         conn: ConnId(3),
         link: false,
     };
-    assert!(actions.contains(&bob) && sent_to(&actions, 3).is_empty());
-    assert_eq!(broadcasts(&actions), 1);
+    assert!(outputs.contains(&bob) && sent_to(&outputs, 3).is_empty());
+    assert_eq!(broadcasts(&outputs), 1);
     node.event(text(3, "from bob"));
     let ts = node.world.now.unix;
     assert_eq!(
@@ -32,13 +32,13 @@ fn a_joiner_waits_for_the_upstream() {
         [""; 0]
     );
     // W1.2, W1.4: with `done` it gets everything except its own messages.
-    let actions = node.receive(2, &done(A, "room"));
+    let outputs = node.receive(2, &done(A, "room"));
     assert_eq!(
-        sent_to(&actions, 3),
+        sent_to(&outputs, 3),
         ["from above".to_owned(), announcement("alice")]
     );
-    let joined = |it: &&Action| matches!(it, Action::Join { conn, .. } if conn.0 == 3);
-    assert_eq!(actions.iter().filter(joined).count(), 1);
+    let joined = |it: &&Output| matches!(it, Output::Join { conn, .. } if conn.0 == 3);
+    assert_eq!(outputs.iter().filter(joined).count(), 1);
 }
 
 #[test]
@@ -50,8 +50,8 @@ fn a_waiting_joiner_is_a_member() {
     node.link_above(2, A, &[]);
     node.join(3, "bob", "room");
     node.wait(Duration::from_secs(1));
-    let actions = node.join(4, "bob", "room");
-    assert_eq!(actions, [Action::Ping { conn: ConnId(3) }]);
+    let outputs = node.join(4, "bob", "room");
+    assert_eq!(outputs, [Output::Ping { conn: ConnId(3) }]);
     assert_eq!(closes(&node.event(common::pong(3)), 4), Some(4002));
     let replay = node.wait(Duration::from_secs(1));
     assert_eq!(sent_to(&replay, 3), [announcement("alice")]);
@@ -66,8 +66,8 @@ fn waiting_for_history_times_out() {
         let mut node = Linked::new(open_peering());
         node.world.enter(1, "alice", "room");
         node.link_above(2, A, &[]);
-        let actions = node.join(3, "bob", "room");
-        assert_eq!(sent_to(&actions, 3), [""; 0]);
+        let outputs = node.join(3, "bob", "room");
+        assert_eq!(sent_to(&outputs, 3), [""; 0]);
         node
     };
     let replay = [announcement("alice")];
@@ -105,16 +105,16 @@ fn a_joiner_gets_no_history_evicted_before_its_join() {
     for (seq, payload) in [(4, "four"), (5, "five")] {
         node.message(2, A, seq, ts + seq, payload);
     }
-    let actions = node.receive(2, &done(A, "room"));
+    let outputs = node.receive(2, &done(A, "room"));
     // The history keeps one announcement: that of carol, who does not get it (W1.4).
     let later = ["three", "four", "five"].map(String::from);
     assert_eq!(
-        sent_to(&actions, 4),
+        sent_to(&outputs, 4),
         [&later[..], &[announcement("bob")]].concat()
     );
     let all = ["one", "two", "three", "four", "five"].map(String::from);
     assert_eq!(
-        sent_to(&actions, 3),
+        sent_to(&outputs, 3),
         [&all[..], &[announcement("carol")]].concat()
     );
 }
@@ -129,8 +129,8 @@ fn waiting_ends_when_evicted_history_exceeds_the_limit() {
     let ts = node.world.now.unix;
     let mut got = Vec::new();
     for seq in 1..10 {
-        let actions = node.message(2, A, seq, ts + seq, &format!("message {seq}"));
-        got.push(sent_to(&actions, 3).len());
+        let outputs = node.message(2, A, seq, ts + seq, &format!("message {seq}"));
+        got.push(sent_to(&outputs, 3).len());
     }
     // Each costs 78 (M3.5). The fifth evicted message exceeds the limit.
     assert_eq!(got, [0, 0, 0, 0, 5, 0, 0, 0, 0]);
@@ -142,8 +142,8 @@ fn waiting_ends_when_the_budget_is_used_up() {
     let mut node = bob_waits(open_peering_with(|it| it.history_bytes = 1968));
     let ts = node.world.now.unix;
     let mut replays = (1..10).map(|seq| {
-        let actions = node.message(2, A, seq, ts + seq, &format!("message {seq}"));
-        sent_to(&actions, 3)
+        let outputs = node.message(2, A, seq, ts + seq, &format!("message {seq}"));
+        sent_to(&outputs, 3)
     });
     let replay = replays.find(|frames| !frames.is_empty());
     assert_eq!(replay.unwrap()[0], "message 1");
@@ -187,9 +187,9 @@ fn a_restored_message_announces_nobody() {
     // It is too old to stay in the history.
     node.event(restored("room", "bob", 1, ts - 1));
     node.receive(2, &label("bob", "room", B, 2, ts + 1));
-    let actions = node.receive(2, "from bob");
-    let Some(Action::Broadcast { frames, .. }) = actions.first() else {
-        panic!("{actions:?}");
+    let outputs = node.receive(2, "from bob");
+    let Some(Output::Broadcast { frames, .. }) = outputs.first() else {
+        panic!("{outputs:?}");
     };
     let expected = [announcement("bob"), "from bob".to_owned()].map(Frame::from);
     assert!(frames.iter().eq(&expected), "{frames:?}");

@@ -1,6 +1,6 @@
 //! A node between a peer below and an upstream that answers no join.
 
-use mles_sansio::{Action, Config, Event};
+use mles_sansio::{Config, Event, Output};
 
 use super::frames::{done, join, turn};
 use super::harness::{A, B, Linked, SECOND, closes, sent_to};
@@ -43,7 +43,7 @@ fn a_channel_is_bridged_when_the_upstream_is_lost() {
     let mut node = middle(open_peering_with(|it| {
         it.bridges = vec!["wss://there".into()]
     }));
-    let is_dial = |it: &Action| matches!(it, Action::DialBridge { .. });
+    let is_dial = |it: &Output| matches!(it, Output::DialBridge { .. });
     assert!(node.world.event(lost(1)).iter().any(is_dial));
 }
 
@@ -53,7 +53,7 @@ fn a_joiner_gets_nothing_of_its_own_when_the_node_id_changes() {
     let mut node = middle(open_peering());
     let former = node.uid();
     node.receive(2, &join(B, "room", &[(former, (1 << 53) - 1)]));
-    let actions = node.event(text(3, "hello"));
+    let outputs = node.event(text(3, "hello"));
     assert_ne!(node.uid(), former);
-    assert_eq!(sent_to(&actions, 3), [""; 0]);
+    assert_eq!(sent_to(&outputs, 3), [""; 0]);
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Action, ConnId, Ending, Event, NodeId, PeerId, Violation};
+use mles_sansio::{ConnId, Ending, Event, NodeId, Output, PeerId, Violation};
 
 use super::frames::{handshake, path, turn};
 use super::harness::{A, B, Linked, SECOND, closes, dialed, sent_to, unreachable};
@@ -33,7 +33,7 @@ fn dials_are_postponed_after_cutting_a_ring() {
         node.receive(3, &path(A, &[root]));
     }
     assert_eq!(node.world.node.upstream(), None);
-    let dial = Action::Dial { peer: PeerId(3) };
+    let dial = Output::Dial { peer: PeerId(3) };
     assert!(!node.wait(Duration::from_millis(12_799)).contains(&dial));
     assert!(node.wait(Duration::from_secs(116)).contains(&dial));
 }
@@ -45,7 +45,7 @@ fn a_peer_in_the_same_tree_is_probed_rarely() {
     let (first, second, third) = (PeerId(1), PeerId(2), PeerId(3));
     node.link_above(1, A, &[]);
     let peers = vec![first, second, third];
-    let mut actions = node.event(Event::Peers { peers });
+    let mut outputs = node.event(Event::Peers { peers });
     let mut dials = [Vec::new(), Vec::new()];
     let mut conn = 10;
     let mut root = A;
@@ -58,28 +58,28 @@ fn a_peer_in_the_same_tree_is_probed_rarely() {
             assert!(dials[0].len() < 20, "{dials:?}");
             dials[0].clear();
             root = NodeId(0xd);
-            actions.extend(node.receive(1, &path(A, &[root])));
+            outputs.extend(node.receive(1, &path(A, &[root])));
         }
-        actions.extend(node.wait(SECOND));
-        for action in std::mem::take(&mut actions) {
-            if action == (Action::Dial { peer: second }) {
+        outputs.extend(node.wait(SECOND));
+        for output in std::mem::take(&mut outputs) {
+            if output == (Output::Dial { peer: second }) {
                 dials[0].push(at);
                 conn += 1;
                 node.event(dialed(conn, second));
                 if dials[0].len() == 2 {
                     // R1.1: this node is above the peer, so both are in the same tree.
                     let (conn, how) = (ConnId(conn), Ending::CloseFrame(4010));
-                    actions.extend(node.event(Event::Closed { conn, how }));
+                    outputs.extend(node.event(Event::Closed { conn, how }));
                 } else {
                     let answer = handshake(B, &[root], node.world.now.unix);
-                    actions.extend(node.receive(conn, &answer));
+                    outputs.extend(node.receive(conn, &answer));
                 }
             }
-            if action == (Action::Dial { peer: third }) {
+            if output == (Output::Dial { peer: third }) {
                 dials[1].push(at);
-                actions.extend(node.event(unreachable(third)));
+                outputs.extend(node.event(unreachable(third)));
             }
-            assert_ne!(action, Action::Dial { peer: first });
+            assert_ne!(output, Output::Dial { peer: first });
         }
     }
     assert!(dials[0][0] <= 1_503, "{dials:?}");
@@ -94,20 +94,20 @@ fn suspect_timeout() {
     let mut node = Linked::new(open_peering());
     node.answers = false;
     node.link_above(1, A, &[B]);
-    let actions = node.link_below(2, B);
-    assert!(actions.contains(&Action::Ping { conn: ConnId(1) }));
-    assert_eq!(closes(&actions, 2), Some(4010));
+    let outputs = node.link_below(2, B);
+    assert!(outputs.contains(&Output::Ping { conn: ConnId(1) }));
+    assert_eq!(closes(&outputs, 2), Some(4010));
     // A second dial causes no second ping.
     assert_eq!(
         node.link_below(3, B),
         common::refusal(3, Violation::PeerLoop)
     );
-    let actions = node.wait(Duration::from_millis(9_999));
-    assert_eq!(closes(&actions, 1), None);
-    let pinged = |action: &&Action| **action == Action::Ping { conn: ConnId(1) };
-    assert_eq!(actions.iter().filter(pinged).count(), 1, "U1.6: as ever");
-    let actions = node.wait(Duration::from_millis(1));
-    assert_eq!(closes(&actions, 1), Some(4005));
+    let outputs = node.wait(Duration::from_millis(9_999));
+    assert_eq!(closes(&outputs, 1), None);
+    let pinged = |output: &&Output| **output == Output::Ping { conn: ConnId(1) };
+    assert_eq!(outputs.iter().filter(pinged).count(), 1, "U1.6: as ever");
+    let outputs = node.wait(Duration::from_millis(1));
+    assert_eq!(closes(&outputs, 1), Some(4005));
     assert_eq!(node.world.node.upstream(), None);
 }
 
@@ -129,7 +129,7 @@ fn dials_resume_if_the_turning_link_or_the_upstream_is_lost() {
         node.link_below(2, B);
         // Link 2 becomes the upstream link, and A does not answer the turn of link 1.
         node.receive(2, &turn(B));
-        let dial = Action::Dial { peer: PeerId(1) };
+        let dial = Output::Dial { peer: PeerId(1) };
         assert!(!node.wait(20 * SECOND).contains(&dial));
         let (conn, how) = (ConnId(lost), Ending::CloseFrame(1001));
         node.event(Event::Closed { conn, how });

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, ConnId, Ending, Event, NodeId, Notice, Parting, PeerId, Role, Source,
+    Closing, ConnId, Ending, Event, NodeId, Notice, Output, Parting, PeerId, Role, Source,
     Violation,
 };
 
@@ -21,9 +21,9 @@ fn peers_are_dialed_in_order_with_backoff() {
     for _ in 0..6 {
         let (at, _) = node.world.node.next_timeout().expect("a dial");
         let wait = at.since(node.world.now.mono);
-        let actions = node.wait(wait);
-        let Some(Action::Dial { peer }) = actions.first() else {
-            panic!("{actions:?}");
+        let outputs = node.wait(wait);
+        let Some(Output::Dial { peer }) = outputs.first() else {
+            panic!("{outputs:?}");
         };
         dials.push((peer.0, wait.as_millis()));
         node.event(unreachable(*peer));
@@ -47,7 +47,7 @@ fn the_backoff_continues_while_upstreams_do_not_last() {
             conn: ConnId(conn),
             how: Ending::CloseFrame(1001),
         });
-        let dial = Action::Dial { peer };
+        let dial = Output::Dial { peer };
         assert!(!node.wait(Duration::from_millis(millis - 1)).contains(&dial));
         assert!(node.wait(Duration::from_millis(1)).contains(&dial));
         node.event(dialed(conn + 1, peer));
@@ -66,7 +66,7 @@ fn root_changes_increase_the_probe_delay() {
     node.link_above(1, A, &[]);
     let peers = vec![PeerId(1), PeerId(2)];
     node.event(Event::Peers { peers });
-    let dials = |actions: Vec<Action>| actions.contains(&Action::Dial { peer: PeerId(2) });
+    let dials = |outputs: Vec<Output>| outputs.contains(&Output::Dial { peer: PeerId(2) });
     let peer = PeerId(2);
     assert!(
         dials(node.wait(Duration::ZERO)),
@@ -109,15 +109,15 @@ fn dialing_the_current_upstream_replaces_the_link() {
 }
 
 /// The reported end of a link.
-fn parting(actions: &[Action]) -> (Option<PeerId>, Parting, u64, u64) {
-    let told = actions.iter().find_map(|action| {
-        let Action::Notice(Notice::Unlinked {
+fn parting(outputs: &[Output]) -> (Option<PeerId>, Parting, u64, u64) {
+    let told = outputs.iter().find_map(|output| {
+        let Output::Notice(Notice::Unlinked {
             peer,
             why,
             received,
             sent,
             ..
-        }) = action
+        }) = output
         else {
             return None;
         };
@@ -171,14 +171,14 @@ fn closed_links_are_reported_with_the_cause() {
             peer: Some(PeerId(1)),
             source: Source(0),
         };
-        assert!(linked.contains(&Action::Notice(told)), "{linked:?}");
+        assert!(linked.contains(&Output::Notice(told)), "{linked:?}");
         node.join(2, "bob", "room");
         node.receive(1, &join(A, "room", &[(A, 1)]));
         let ts = node.world.now.unix;
         node.message(1, A, 1, ts, "one");
         // Bob's announcement was sent, and one message received.
-        let actions = node.event(event);
-        assert_eq!(parting(&actions), (Some(PeerId(1)), why, 1, 1));
+        let outputs = node.event(event);
+        assert_eq!(parting(&outputs), (Some(PeerId(1)), why, 1, 1));
         assert_eq!(why.to_string(), shown);
     }
     // An accepted link has no peer, but a source.
@@ -191,9 +191,9 @@ fn closed_links_are_reported_with_the_cause() {
     node.event(opened);
     let linked = node.receive(1, &handshake(B, &[], node.world.now.unix));
     let (conn, link) = (ConnId(1), true);
-    assert!(linked.contains(&Action::Resume { conn, link }));
-    let from = linked.iter().find_map(|action| {
-        let Action::Notice(Notice::Linked { peer, source, .. }) = action else {
+    assert!(linked.contains(&Output::Resume { conn, link }));
+    let from = linked.iter().find_map(|output| {
+        let Output::Notice(Notice::Linked { peer, source, .. }) = output else {
             return None;
         };
         Some((*peer, *source))
@@ -212,9 +212,9 @@ fn a_silent_link_is_pinged_and_closed() {
     node.answers = false;
     node.link_below(1, A);
     let conn = ConnId(1);
-    let pings = |actions: &[Action]| {
-        let ping = |action: &&Action| **action == Action::Ping { conn };
-        actions.iter().filter(ping).count()
+    let pings = |outputs: &[Output]| {
+        let ping = |output: &&Output| **output == Output::Ping { conn };
+        outputs.iter().filter(ping).count()
     };
     assert_eq!(pings(&node.wait(19 * SECOND)), 3);
     node.event(Event::Pong { conn });
@@ -232,11 +232,11 @@ fn a_peer_that_is_listed_again_while_being_dialed() {
         peers: peers.to_vec(),
     };
     node.event(peers(&[peer]));
-    assert_eq!(node.event(Event::Timeout), [Action::Dial { peer }]);
+    assert_eq!(node.event(Event::Timeout), [Output::Dial { peer }]);
     assert_eq!(node.event(peers(&[])), []);
     assert_eq!(node.event(peers(&[peer])), []);
     assert_eq!(node.event(Event::Timeout), [], "it is dialed already");
     node.event(unreachable(peer));
     let dials = node.wait(Duration::from_secs(1));
-    assert!(dials.contains(&Action::Dial { peer }), "{dials:?}");
+    assert!(dials.contains(&Output::Dial { peer }), "{dials:?}");
 }

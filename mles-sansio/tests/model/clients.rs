@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use mles_sansio::{Action, ConnId, Event, Fault, Frame, GroupId, Notice};
+use mles_sansio::{ConnId, Event, Fault, Frame, GroupId, Notice, Output};
 
 /// Limit on the live frames that wait for a client.
 const OUTBOX: usize = 3;
@@ -57,10 +57,10 @@ impl Clients {
         all.get(who.checked_rem(all.len())?).copied()
     }
 
-    pub(crate) fn execute(&mut self, action: Action) {
-        match action {
-            Action::Send { .. } => panic!("clients are sent nothing but history and broadcasts"),
-            Action::Broadcast {
+    pub(crate) fn execute(&mut self, output: Output) {
+        match output {
+            Output::Send { .. } => panic!("clients are sent nothing but history and broadcasts"),
+            Output::Broadcast {
                 group,
                 except,
                 frames,
@@ -81,21 +81,21 @@ impl Clients {
                     }
                 }
             }
-            Action::Replay { conn, frames } => {
+            Output::Replay { conn, frames } => {
                 let client = self.client(conn);
                 assert!(client.waiting.is_empty() && client.got.is_empty(), "J2.1");
                 client.waiting.extend(frames.iter().cloned());
                 client.replay = frames.len();
             }
-            Action::Join { conn, group } => {
+            Output::Join { conn, group } => {
                 let old = self.client(conn).group.replace(group);
                 assert_eq!(old, None, "a connection is in one group");
             }
-            Action::Leave { conn, group } => {
+            Output::Leave { conn, group } => {
                 let old = self.client(conn).group.take();
                 assert_eq!(old, Some(group), "it leaves where it was");
             }
-            Action::Resume { conn, .. } => {
+            Output::Resume { conn, .. } => {
                 let client = self.client(conn);
                 assert!(client.held, "read already");
                 client.held = false;
@@ -103,13 +103,13 @@ impl Clients {
                 let inputs = std::mem::take(&mut client.inbox);
                 self.resumed.extend(inputs.into_iter().map(|i| (who, i)));
             }
-            Action::Ping { conn } => self.client(conn).pings += 1,
-            Action::Discard { conn } => {
+            Output::Ping { conn } => self.client(conn).pings += 1,
+            Output::Discard { conn } => {
                 let client = self.client(conn);
                 client.waiting.clear(); // L3.4
                 (client.replay, client.discarded) = (0, true);
             }
-            Action::Close { conn, why } => {
+            Output::Close { conn, why } => {
                 let client = self.client(conn);
                 assert_eq!(client.closed, None, "closed twice");
                 assert!(!client.gone, "closed after its end");
@@ -120,11 +120,9 @@ impl Clients {
                 }
                 assert!(client.waiting.is_empty(), "X1.5: {conn} {}", why.code());
             }
-            Action::StoreHistory { .. } | Action::Dial { .. } | Action::DialBridge { .. } => {
-                panic!("not asked for")
-            }
-            Action::Notice(Notice::Breach { rule }) => panic!("{rule}"),
-            Action::Notice(_) => {}
+            Output::Notice(Notice::Breach { rule }) => panic!("{rule}"),
+            Output::Notice(_) | Output::Published(_) => {}
+            other => panic!("not asked for: {other:?}"),
         }
     }
 

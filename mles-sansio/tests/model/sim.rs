@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use mles_sansio::publish::Caller;
 use mles_sansio::{
-    Action, Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, LagCause, Node, NodeId,
-    Notice, Now, Seed,
+    Config, ConnId, Ending, Entry, Event, Fault, Frame, Instant, LagCause, Node, NodeId, Notice,
+    Now, Output, Seed,
 };
 
 use super::clients::{Client, Clients, Input};
 use super::{Micros, Model, Pair, State, canonical};
 use crate::common::{START, close_frame, lost, open};
 
-/// An action of a client, its network or time. Connections are numbered in the order of their
+/// An output of a client, its network or time. Connections are numbered in the order of their
 /// opening. `who` is taken modulo the number of eligible ones.
 #[derive(Clone, Debug)]
 pub(crate) enum Step {
@@ -149,8 +149,11 @@ impl Sim {
                 let mut caller = Caller::new(pair.1.as_str().into());
                 caller.user = Some(pair.0.as_str().into());
                 caller.name = caller.user.clone().filter(|_| *is_named);
-                let publish =
-                    |node: &mut Node, now| node.publish(now, &caller, frame.clone()).1.collect();
+                let input = mles_sansio::Input::Publish {
+                    caller: caller.clone(),
+                    frame: frame.clone(),
+                };
+                let publish = |node: &mut Node, now| node.step(now, input).collect();
                 let tell = |model: &mut Model| model.publish(&pair, *is_named, frame.clone());
                 self.call(format!("{caller:?}"), publish, tell);
             }
@@ -326,30 +329,30 @@ impl Sim {
         });
     }
 
-    /// Passes one event to the node and to the model, and executes the actions.
+    /// Passes one event to the node and to the model, and executes the outputs.
     fn run(&mut self, event: Event, tell: impl FnOnce(&mut Model)) {
         let name = event.to_string();
-        self.call(name, |node, now| node.handle(now, event).collect(), tell);
+        self.call(name, |node, now| node.step(now, event).collect(), tell);
     }
 
     fn call(
         &mut self,
         name: String,
-        handle: impl FnOnce(&mut Node, Now) -> Vec<Action>,
+        handle: impl FnOnce(&mut Node, Now) -> Vec<Output>,
         tell: impl FnOnce(&mut Model),
     ) {
         let now = self.now();
         let mut said = vec![name];
         self.model.look();
-        let actions = handle(&mut self.node, now);
-        said.extend(actions.iter().map(ToString::to_string));
+        let outputs = handle(&mut self.node, now);
+        said.extend(outputs.iter().map(crate::common::describe));
         self.log.push((said, self.node.digest(now)));
         let mut lags = VecDeque::new();
         let mut expired = Vec::new();
-        for action in &actions {
-            if let Action::Notice(Notice::Expired { channel }) = action {
+        for output in &outputs {
+            if let Output::Notice(Notice::Expired { channel }) = output {
                 expired.push(channel.clone());
-            } else if let Action::Notice(Notice::Lagging { conn, cause }) = action
+            } else if let Output::Notice(Notice::Lagging { conn, cause }) = output
                 && *cause == LagCause::HistoryBudget
             {
                 lags.push_back(conn.0);
@@ -361,9 +364,9 @@ impl Sim {
         for channel in expired {
             self.model.expire(&channel);
         }
-        actions
+        outputs
             .into_iter()
-            .for_each(|action| self.clients.execute(action));
+            .for_each(|output| self.clients.execute(output));
         while let Some((who, input)) = self.clients.resumed.pop_front() {
             self.input(who, input);
         }

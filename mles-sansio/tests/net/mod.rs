@@ -9,8 +9,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Config, ConnId, DialFault, DialId, Ending, Entry, Event, Frame, GroupId, Instant, Name,
-    Node, NodeId, Nonces, Notice, Now, Output, PeerId, Record, Role, Seed, Sent, Source,
+    Config, ConnId, DialFault, DialId, Ending, Entry, Event, Frame, GroupId, Input, Instant, Name,
+    Node, NodeId, Nonces, Notice, Now, Output, PeerId, Record, Role, Seed, Source,
 };
 
 use crate::common::{START, text_of};
@@ -110,7 +110,7 @@ pub(crate) struct Net {
     pub(crate) stored: Vec<(usize, u64, Record)>,
     pub(crate) notices: Vec<(usize, Notice)>,
     pub(crate) log: Option<Vec<String>>,
-    /// If present, events go through [`Node::step`], and this collects all outputs by host.
+    /// If present, this collects all outputs by host.
     pub(crate) outputs: Option<Vec<(usize, Output)>>,
 }
 
@@ -172,39 +172,15 @@ impl Net {
         Now { mono, unix }
     }
 
-    /// Passes an event to a node and executes its actions.
+    /// Passes an event to a node and executes its outputs.
     pub(crate) fn event(&mut self, host: usize, event: Event) {
-        if self.outputs.is_some() {
-            return self.step(host, event);
-        }
-        if let Some(log) = &mut self.log {
-            log.push(format!("{:>9} n{host} <- {event}", self.time));
-        }
-        let now = self.now(host);
-        let actions = self
-            .host(host)
-            .node
-            .handle(now, event)
-            .with_sent()
-            .collect();
-        self.execute_all(host, actions);
+        self.step(host, event);
     }
 
     /// Gives a node an entry from its store.
     pub(crate) fn restore(&mut self, host: usize, channel: &Name, record: Record) {
-        let now = self.now(host);
-        let actions = self.host(host).node.restore(now, channel, record);
-        let actions = actions.with_sent().collect();
-        self.execute_all(host, actions);
-    }
-
-    fn execute_all(&mut self, host: usize, actions: Vec<(Action, Option<Sent>)>) {
-        for (action, sent) in actions {
-            if let Some(log) = &mut self.log {
-                log.push(format!("{:>9} n{host} -> {action}", self.time));
-            }
-            self.execute(host, action, sent);
-        }
+        let channel = channel.clone();
+        self.step(host, Input::Restore { channel, record });
     }
 
     fn host(&mut self, host: usize) -> &mut Host {
@@ -218,12 +194,12 @@ impl Net {
         self.host(host).offset = offset;
     }
 
-    fn execute(&mut self, host: usize, action: Action, sent: Option<Sent>) {
-        match action {
-            Action::Send { conn, frames } => {
+    fn execute(&mut self, host: usize, output: Output) {
+        match output {
+            Output::Send { conn, frames } => {
                 self.push(host, conn, frames.iter().cloned().map(Packet::Frame));
             }
-            Action::Broadcast {
+            Output::Broadcast {
                 group,
                 except,
                 frames,
@@ -234,29 +210,29 @@ impl Net {
                     self.push(host, conn, frames.iter().cloned().map(Packet::Frame));
                 }
             }
-            Action::Replay { conn, frames } => {
+            Output::Replay { conn, frames } => {
                 let frames = frames.iter().cloned().map(Packet::Frame);
                 self.push(host, conn, frames.chain([Packet::Mark]));
             }
-            Action::Join { conn, group } => {
+            Output::Join { conn, group } => {
                 self.leave_all(host, conn);
                 let members = self.host(host).groups.entry(group).or_default();
                 members.insert(conn);
             }
-            Action::Leave { conn, .. } => self.leave_all(host, conn),
-            Action::Resume { conn, .. } => {
+            Output::Leave { conn, .. } => self.leave_all(host, conn),
+            Output::Resume { conn, .. } => {
                 if let Some(pipe) = self.pipe_to(Party::Node(host, conn)) {
                     pipe.held = false;
                     pipe.fresh = false;
                 }
             }
-            Action::Ping { conn } => self.push(host, conn, [Packet::Ping]),
-            Action::Discard { conn } => {
+            Output::Ping { conn } => self.push(host, conn, [Packet::Ping]),
+            Output::Discard { conn } => {
                 if let Some(pipe) = self.pipe_from(Party::Node(host, conn)) {
                     pipe.packets.clear();
                 }
             }
-            Action::Close { conn, why } => {
+            Output::Close { conn, why } => {
                 self.leave_all(host, conn);
                 self.push(host, conn, [Packet::Close(why.code())]);
                 if let Some((id, side)) = self.find(Party::Node(host, conn))
@@ -269,17 +245,19 @@ impl Net {
                     }
                 }
             }
-            Action::Dial { peer } => {
+            Output::Dial { peer } => {
                 let new = self.host(host).dials.insert(peer);
                 assert!(new, "one dial of a peer at a time");
             }
-            Action::DialBridge { dial, .. } => self.bridge_dials.push((host, dial)),
-            Action::StoreHistory { channel, entry } => {
+            Output::DialBridge { dial, .. } => self.bridge_dials.push((host, dial)),
+            Output::Store {
+                channel, record, ..
+            } => {
                 let channel = self.accepted.entry(channel.to_string()).or_default();
-                channel.insert(entry.order(), entry.clone());
-                self.stored.push((host, self.time, Record { entry, sent }));
+                channel.insert(record.order(), record.entry.clone());
+                self.stored.push((host, self.time, record));
             }
-            Action::Notice(notice) => {
+            Output::Notice(notice) => {
                 if let Notice::Lagging { conn, .. } = notice
                     && let Some((id, side)) = self.find(Party::Node(host, conn))
                     && let Party::Client(client) = self.wires[&id][1 - side].to
@@ -288,6 +266,7 @@ impl Net {
                 }
                 self.notices.push((host, notice));
             }
+            _ => {}
         }
     }
 

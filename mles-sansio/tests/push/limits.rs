@@ -59,14 +59,10 @@ fn a_restart_checks_each_subscription_again() {
         );
     }
     let mut world = shared("old");
-    drop(
-        world
-            .node
-            .enable_push(world.now, Services::default(), host.stored),
-    );
+    let outputs = push_step(&mut world, enable(Services::default(), host.stored));
     assert!(matches!(
-        world.node.push_effects(),
-        [Effect::Unsubscribed(_)]
+        outputs[..],
+        [Output::Ended(..) | Output::Dormant(..)]
     ));
 }
 
@@ -146,11 +142,7 @@ fn a_full_node_evicts_from_the_key_with_most_subscriptions() {
     host.world.advance(MINUTE);
     host.set_rules(rules());
     let services = Services::new(vec!["push.example".into()]);
-    drop(
-        host.world
-            .node
-            .enable_push(host.world.now, services, stored),
-    );
+    host.world.step(enable(services, stored));
     host.world.settle();
     host.subscribe("guest 1", "guest", "last");
     assert_eq!(host.subscriptions(), ["last room", "phone room"]);

@@ -269,8 +269,12 @@ fn the_released_methods_report_effects() {
         [Effect::Subscribed(phone.clone())]
     );
     world.enter(1, "bob", "room");
+    world.node.handle(world.now, Event::Timeout).for_each(drop);
     assert_eq!(world.node.push_effects(), []);
-    world.event(text(1, "hello"));
+    world
+        .node
+        .handle(world.now, text(1, "hello"))
+        .for_each(drop);
     assert!(matches!(world.node.push_effects(), [Effect::Notify(it)] if it.subscription == phone));
     world
         .node
@@ -426,4 +430,13 @@ fn only_known_services_are_allowed() {
     assert_eq!(host.last, [named]);
     assert_eq!(host.take(), ["unknown service"]);
     assert_eq!(host.subscriptions(), NOTHING);
+}
+
+fn enable(services: Services, stored: Vec<Arc<Subscription>>) -> Input {
+    let stored = stored.into_iter().map(Into::into).collect();
+    Input::Enable {
+        services,
+        server_id: 1,
+        stored,
+    }
 }

@@ -1,6 +1,6 @@
 //! Subscriptions on a node with peers or bridges.
 
-use mles_sansio::{Action, NodeId};
+use mles_sansio::NodeId;
 
 use super::*;
 use crate::common::{open_peering, open_peering_with};
@@ -26,12 +26,11 @@ fn linked() -> Linked {
     node
 }
 
-/// The effects of an entry from the upstream, which is this many seconds old.
-fn receive(node: &mut Linked, uid: &str, origin: u128, age: u64, payload: &str) -> Vec<Effect> {
+/// The outputs of an entry from the upstream, which is this many seconds old.
+fn receive(node: &mut Linked, uid: &str, origin: u128, age: u64, payload: &str) -> Vec<Output> {
     let ts = node.world.now.unix - age * 1_000_000;
     node.receive(1, &label(uid, "room", NodeId(origin), 1, ts));
-    node.receive(1, payload);
-    node.world.node.push_effects().to_vec()
+    push_step(&mut node.world, text(1, payload))
 }
 
 #[test]
@@ -40,11 +39,10 @@ fn a_subscription_is_interest() {
     let mut node = linked();
     assert_eq!(receive(&mut node, "bob", 1, 1, "from before the start"), []);
     assert_eq!(sent_to(&node.wait(60 * MINUTE), 1), NOTHING);
-    let effects = receive(&mut node, "bob", 2, 1, "hello");
-    assert!(matches!(&effects[..], [Effect::Notify(it)] if it.count == 1));
+    let outputs = receive(&mut node, "bob", 2, 1, "hello");
+    assert!(matches!(&outputs[..], [Output::Notify(it)] if it.count == 1));
 
-    let (now, phone) = (node.world.now, endpoint("phone").into());
-    node.world.node.forget_device(now, &phone).for_each(drop);
+    node.world.step(Input::Gone(endpoint("phone").into()));
     assert_eq!(
         sent_to(&node.wait(11 * MINUTE), 1),
         [leave(node.uid(), "room")]
@@ -60,8 +58,8 @@ fn a_message_from_days_ago_causes_no_notification() {
         node.wait(60 * MINUTE);
     }
     assert_eq!(receive(&mut node, "bob", 1, DAY + 1, "yesterday"), []);
-    let effects = receive(&mut node, "bob", 2, DAY, "today");
-    assert!(matches!(&effects[..], [Effect::Notify(it)] if it.count == 1));
+    let outputs = receive(&mut node, "bob", 2, DAY, "today");
+    assert!(matches!(&outputs[..], [Output::Notify(it)] if it.count == 1));
 }
 
 #[test]
@@ -71,15 +69,12 @@ fn a_subscription_opens_a_bridge() {
         it.bridges = vec!["wss://older.example".into()]
     }));
     let services = Services::new(vec!["push.example".into()]);
-    let mut actions: Vec<_> = world
-        .node
-        .enable_push(world.now, services, stored())
-        .collect();
-    actions.extend(world.wait(SECOND));
+    let mut outputs = world.step(enable(services, stored()));
+    outputs.extend(world.wait(SECOND));
     assert!(
-        actions
+        outputs
             .iter()
-            .any(|it| matches!(it, Action::DialBridge { .. }))
+            .any(|it| matches!(it, mles_sansio::Output::DialBridge { .. }))
     );
 }
 

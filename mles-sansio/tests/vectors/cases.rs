@@ -29,7 +29,7 @@ struct Client {
     is_mute: bool,
     is_link: bool,
     has_sent_header: bool,
-    /// What a runtime leaves unread between the header and `Action::Resume`.
+    /// What a runtime leaves unread between the header and `Output::Resume`.
     unread: VecDeque<Event>,
     inbox: VecDeque<Output>,
 }

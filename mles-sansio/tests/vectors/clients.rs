@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mles_sansio::header::{self, announcement, announces};
-use mles_sansio::{Action, Closing, Config, Frame, HEADER_MAX, Instant, Kind, Violation, auth};
+use mles_sansio::{Closing, Config, Frame, HEADER_MAX, Instant, Kind, Output, Violation, auth};
 use serde_json::{Value, json};
 
 use super::player::payload;
@@ -27,8 +27,8 @@ fn refused(violation: Violation) -> Value {
     json!({"refused": format!("{violation:?}"), "code": violation.code()})
 }
 
-/// The actions of a node without a key for a first frame.
-fn answer(frame: &Frame) -> Vec<Action> {
+/// The outputs of a node without a key for a first frame.
+fn answer(frame: &Frame) -> Vec<Output> {
     let mut world = World::new(Config::default());
     assert_eq!(world.open(1), []);
     world.event(common::frame(1, frame.clone()))
@@ -116,11 +116,11 @@ fn auth_vectors() {
         let header = header::parse(&first).map_err(|v| format!("no header: {v:?}"))?;
         let checked = auth::check(uid, channel, header.auth.as_ref(), key.as_ref());
         assert_eq!(world.open(1), []);
-        let actions = world.event(frame(1, first));
-        let joined = actions.iter().any(|a| matches!(a, Action::Join { .. }));
+        let outputs = world.event(frame(1, first));
+        let joined = outputs.iter().any(|a| matches!(a, Output::Join { .. }));
         if case["expect"]["accepted"] == json!(true) {
             same("check", &checked, &Ok(()))?;
-            same("closing", &closing(&actions, 1), &None)?;
+            same("closing", &closing(&outputs, 1), &None)?;
             return same("joined", &joined, &true);
         }
         let violation = checked.expect_err("to be refused");
@@ -129,7 +129,7 @@ fn auth_vectors() {
         same("refused", &case["expect"], &expected)?;
         same("joined", &joined, &false)?;
         let why = Closing::Violation(violation);
-        same("closing", &closing(&actions, 1), &Some(why))
+        same("closing", &closing(&outputs, 1), &Some(why))
     });
 }
 
@@ -194,9 +194,9 @@ fn histories() {
                 kept.retain(|entry| expected.contains(entry)); // J2.9 leaves some of them out.
                 same(&format!("kept at {at}"), &kept, &expected)?;
                 let expected: Vec<_> = expected.into_iter().map(|(_, frame)| frame).collect();
-                let actions = world.join(at, uid, channel);
-                assert_eq!(lags(&actions), 0, "J3.5: by its own announcement");
-                same(&format!("replay at {at}"), &replay(&actions), &expected)?;
+                let outputs = world.join(at, uid, channel);
+                assert_eq!(lags(&outputs), 0, "J3.5: by its own announcement");
+                same(&format!("replay at {at}"), &replay(&outputs), &expected)?;
                 world.event(replayed(at));
                 replays += 1;
             } else if let Some(name) = step["message"].as_str() {
@@ -220,9 +220,9 @@ fn histories() {
 }
 
 /// The frames of the replay, if there is one.
-fn replay(actions: &[Action]) -> Vec<Frame> {
-    let mut replays = actions.iter().filter_map(|action| {
-        if let Action::Replay { frames, .. } = action {
+fn replay(outputs: &[Output]) -> Vec<Frame> {
+    let mut replays = outputs.iter().filter_map(|output| {
+        if let Output::Replay { frames, .. } = output {
             Some(frames.to_vec())
         } else {
             None

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mles_sansio::{
-    Action, Closing, Config, ConnId, Ending, Event, Frame, GroupId, Kind, NodeId, Nonces, PeerId,
-    Role, Seed, Source, Violation,
+    Closing, Config, ConnId, Ending, Event, Frame, GroupId, Kind, NodeId, Nonces,
+    Output as NodeOutput, PeerId, Role, Seed, Source, Violation,
 };
 use serde_json::{Value, json};
 
@@ -183,8 +183,8 @@ impl Player {
         let mut later = Vec::new();
         for action in actions {
             match action {
-                Action::Send { conn, frames } => self.sent(conn, frames.iter()),
-                Action::Broadcast {
+                NodeOutput::Send { conn, frames } => self.sent(conn, frames.iter()),
+                NodeOutput::Broadcast {
                     group,
                     except,
                     frames,
@@ -194,37 +194,35 @@ impl Player {
                         self.sent(conn, frames.iter());
                     }
                 }
-                Action::Replay { conn, frames } => {
+                NodeOutput::Replay { conn, frames } => {
                     self.sent(conn, frames.iter());
                     later.push(Event::Replayed { conn });
                 }
-                Action::Join { conn, group } => {
+                NodeOutput::Join { conn, group } => {
                     self.groups.entry(group).or_default().insert(conn);
                 }
-                Action::Leave { conn, group } => {
+                NodeOutput::Leave { conn, group } => {
                     self.groups.entry(group).or_default().remove(&conn);
                 }
-                Action::Ping { conn } if self.answering.contains(&conn) => {
+                NodeOutput::Ping { conn } if self.answering.contains(&conn) => {
                     later.push(Event::Pong { conn });
                 }
-                Action::Ping { conn } => self.outputs.push((self.name(conn), Output::Ping)),
-                Action::Close { conn, why } => {
-                    self.outputs.push((self.name(conn), Output::Close(why)));
+                NodeOutput::Ping { conn } => self.outputs.push((self.name(conn), Output::Ping)),
+                NodeOutput::Close { conn, why } => {
+                    self.outputs
+                        .push((self.name(conn), Output::Close(why.closing())));
                     for members in self.groups.values_mut() {
                         members.remove(&conn);
                     }
                 }
-                Action::Dial { peer } => {
+                NodeOutput::Dial { peer } => {
                     let name = self.peers[usize::try_from(peer.0).unwrap()].clone();
                     self.outputs.push((name, Output::Dial));
                 }
-                Action::Resume { conn, .. } => {
+                NodeOutput::Resume { conn, .. } => {
                     self.resumed.insert(conn);
                 }
-                Action::Discard { .. }
-                | Action::StoreHistory { .. }
-                | Action::DialBridge { .. }
-                | Action::Notice(_) => {}
+                _ => {}
             }
         }
         for event in later {

@@ -6,14 +6,15 @@
 //! of its own. Your program, the *runtime*, supplies them. For the client's side of the protocol,
 //! see [`client`].
 //!
-//! The crate is `no_std`, and needs `alloc`. It also builds for microcontrollers without atomic
-//! compare-and-swap, such as `thumbv6m-none-eabi` and `riscv32imc-unknown-none-elf`. There, every
-//! `Arc` in its API is an `Rc`, and your program must enable the feature `critical-section` or
-//! `unsafe-assume-single-core` of the crate `portable-atomic`. The default limits in [`Config`] and
-//! [`client::ClientConfig`] allow many megabytes, so lower them on such a device.
+//! | to do this | start with |
+//! |---|---|
+//! | build a server | [`Node::step`], [`Event`], [`Output`] and the example below |
+//! | see a complete runtime in one file | `examples/tokio-server` in the repository |
+//! | watch two nodes peer in memory | `cargo run -p mles-sansio --example two_nodes` |
+//! | read the code, or port it | the tour in `mles-sansio/doc/tour.md` |
 //!
-//! `examples/tokio-server` in the repository is a complete runtime in one file. Ids such as
-//! [J2.3](clauses#j23) link to clauses of the specification.
+//! A basic server needs none of this crate's modules. Ids such as [J2.3](clauses#j23) link to
+//! clauses of the specification.
 //!
 //! # The duties of a runtime
 //!
@@ -21,39 +22,37 @@
 //! before the next step. This `match` handles every output of a node without optional features:
 //!
 //! ```
-//! use std::collections::{BTreeSet, HashMap};
-//! use mles_sansio::{Config, ConnId, Event, Frame, GroupId, Instant, Node, Now, Output};
+//! use std::collections::HashMap;
+//! use mles_sansio::{Config, ConnId, Event, Frame, Groups, Instant, Node, Now, Output};
 //! use mles_sansio::{Role, Seed, Source};
 //!
 //! struct Runtime {
 //!     node: Node,
 //!     sockets: HashMap<ConnId, Socket>,
-//!     members: BTreeSet<(GroupId, ConnId)>,
+//!     groups: Groups,
 //! }
 //!
 //! impl Runtime {
 //!     fn step(&mut self, now: Now, event: Event) {
 //!         for output in self.node.step(now, event) {
+//!             self.groups.update(&output);
 //!             // An output for a connection that has ended has no effect.
-//!             let mut with = |conn, action: &dyn Fn(&mut Socket)| {
-//!                 self.sockets.get_mut(&conn).map(action);
+//!             let mut with = |conn, apply: &dyn Fn(&mut Socket)| {
+//!                 self.sockets.get_mut(&conn).map(apply);
 //!             };
 //!             match output {
 //!                 // Add to the bounded outbox. If it is full, report Event::Overrun.
 //!                 Output::Send { conn, frames } => with(conn, &|socket| socket.queue(&frames)),
 //!                 // Do the same for the members of a group.
 //!                 Output::Broadcast { group, except, frames } => {
-//!                     let members = (group, ConnId(0))..=(group, ConnId(u64::MAX));
-//!                     for &(_, conn) in self.members.range(members) {
-//!                         if Some(conn) != except {
-//!                             with(conn, &|socket| socket.queue(&frames));
-//!                         }
+//!                     for conn in self.groups.recipients(group, except) {
+//!                         with(conn, &|socket| socket.queue(&frames));
 //!                     }
 //!                 }
 //!                 // Send the history, whatever its size. Then report Event::Replayed.
 //!                 Output::Replay { conn, frames } => with(conn, &|socket| socket.replay(&frames)),
-//!                 Output::Join { conn, group } => _ = self.members.insert((group, conn)),
-//!                 Output::Leave { conn, group } => _ = self.members.remove(&(group, conn)),
+//!                 // `groups` has applied these.
+//!                 Output::Join { .. } | Output::Leave { .. } => {}
 //!                 // The node has accepted the header, so continue to read.
 //!                 Output::Resume { conn, .. } => with(conn, &Socket::resume),
 //!                 // Send a ping ahead of the queued frames.
@@ -62,7 +61,6 @@
 //!                 Output::Discard { conn } => with(conn, &Socket::discard),
 //!                 // Send the queued frames and the close frame, then drop the connection.
 //!                 Output::Close { conn, why } => {
-//!                     self.members.retain(|&(_, member)| member != conn);
 //!                     with(conn, &|socket| socket.close(why.code(), why.reason()));
 //!                 }
 //!                 Output::Notice(notice) => eprintln!("{notice}"),
@@ -87,7 +85,7 @@
 //! // A real runtime draws the seed from a secure random source, and reads real clocks.
 //! let node = Node::new(Config::default(), &Seed([7; 32]));
 //! let now = Now { mono: Instant::from_micros(0), unix: 1_700_000_000_000_000 };
-//! let mut runtime = Runtime { node, sockets: HashMap::new(), members: BTreeSet::new() };
+//! let mut runtime = Runtime { node, sockets: HashMap::new(), groups: Groups::default() };
 //!
 //! let (alice, bob) = (ConnId(1), ConnId(2));
 //! let header = |uid: &str| Frame::text(format!(r#"{{"uid":"{uid}","channel":"example"}}"#));
@@ -146,10 +144,9 @@
 //! the others. A replay does not count towards the limit ([L3.6](clauses#l36)).
 //!
 //! The node emits one [`Output::Broadcast`] for each message and group, however many members the
-//! group has. A channel has four groups: members that receive envelopes ([E1.3](clauses#e13)),
-//! members that also want stubs for live messages, members that may not read ([A5.2](clauses#a52)),
-//! and all others. [Feeds](feed) that read the same channels form a further group.
-//! A connection is in one group at most.
+//! group has. A group consists of connections that receive the same frames, and a connection is in
+//! one group at most. A channel can have several groups, for example one for the members that
+//! receive envelopes ([E1.3](clauses#e13)). A group of [feeds](feed) spans many channels.
 //!
 //! ## Close
 //!
@@ -182,6 +179,11 @@
 //! | [keys with permissions](access) | [`Input::SetRules`] | [`Output::Decision`] |
 //! | stored history | [`Config::store_history`], [`Input::Restore`] | [`Output::Store`], [`Output::CorrectDates`] |
 //! | [deletion and the archive](history) | [`history::Input::Enable`] | [`Output::History`], [`Output::CorrectDates`] |
+//! | storage reports | also [`history::Input::EnableReports`] | [`history::Output::Commit`] |
+//! | [feeds](feed) that resume from the archive | also [`history::Input::EnableFeeds`] | [`history::Output::Fetch`] for many channels |
+//! | late messages for feeds after a restart | also [`history::Input::RestoreStamps`] | [`history::Output::Stamp`] |
+//! | repair between archives | also [`history::Input::EnableRepair`] | [`history::Output::Copy`], [`history::Output::Fetch`] for names |
+//! | protection from a wrong clock | also [`history::Input::RestoreTime`] | [`history::Output::TrustedTime`] |
 //! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
 //! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
 //! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`], [`Output::Decision`] |
@@ -244,6 +246,14 @@
 //! The runtime has to limit the number of connections, its outboxes and unfinished messages. The
 //! work of one step is bounded too: see [`Node::step`].
 //!
+//! # Microcontrollers
+//!
+//! The crate is `no_std`, and needs `alloc`. It also builds for microcontrollers without atomic
+//! compare-and-swap, such as `thumbv6m-none-eabi` and `riscv32imc-unknown-none-elf`. There, every
+//! `Arc` in its API is an `Rc`, and your program must enable the feature `critical-section` or
+//! `unsafe-assume-single-core` of the crate `portable-atomic`. The default limits in [`Config`] and
+//! [`client::ClientConfig`] allow many megabytes, so lower them on such a device.
+//!
 //! # Determinism
 //!
 //! The same configuration, seed and inputs give exactly the same outputs ([P8](clauses#p8)). A run
@@ -304,9 +314,9 @@ mod wire;
 pub use api::limits::BATCH;
 pub use api::{
     Action, Actions, BridgeId, BridgeTrouble, CloseReason, Closing, Config, ConnId, DialFault,
-    DialId, Ending, Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Input, Instant, Key,
-    Kind, LagCause, Name, NodeId, Nonces, Notice, Now, Output, Outputs, Parting, PeerId, Record,
-    Role, Seed, Sent, Source, Stats, Timer, Trouble, Violation,
+    DialId, Ending, Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Groups, Input, Instant,
+    Key, Kind, LagCause, Name, NodeId, Nonces, Notice, Now, Output, Outputs, Parting, PeerId,
+    Record, Role, Seed, Sent, Source, Stats, Timer, Trouble, Violation,
 };
 pub use channel::DateCorrection;
 pub use node::Node;

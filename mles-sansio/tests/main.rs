@@ -46,4 +46,5 @@ mod search;
 mod step;
 mod stored;
 mod texts;
+mod tour;
 mod vectors;

@@ -5,7 +5,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use super::ArchiveState;
 use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
@@ -81,7 +80,6 @@ impl Channels {
             seq: self.seq_floor,
             own_ts: self.ts_floor,
             seq_at_creation: self.seq_floor,
-            archive: ArchiveState::new(),
             name_group: NameGroup::of(name),
             observers: self.observers_of_new(name),
             ..Channel::default()

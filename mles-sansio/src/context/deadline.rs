@@ -37,8 +37,8 @@ pub(crate) enum Awaited {
     Archive,
 }
 
-/// A queue that may have due work. Nobody disarms these deadlines. Each of them serves all queues,
-/// so those of one instant count as one.
+/// A queue that may have due work. The variants are only labels: each serves all queues, so those of
+/// one instant count as one. Nobody disarms them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Work {
     /// A step has reached its limit on work, such as evictions or replays.

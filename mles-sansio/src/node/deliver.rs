@@ -62,9 +62,9 @@ impl Node {
 
     /// Distributes an accepted message to everybody except its sender.
     pub(super) fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
-        let has_receipt = self.send_envelopes(group, &accepted, sender);
-        // The sender is left out (M1.2). A sender that gets receipts is not a plain member.
-        let except = sender.member().filter(|_| !has_receipt);
+        let author_has_token = self.send_envelopes(group, &accepted, sender);
+        // The sender is left out (M1.2). A sender with a token is not a plain member.
+        let except = sender.member().filter(|_| !author_has_token);
         if accepted.plain_members > usize::from(except.is_some()) {
             self.cx.out.emit(Output::Broadcast {
                 group,
@@ -80,7 +80,7 @@ impl Node {
             self.bridges.send(cx, group, &record, sender.bridge());
             self.subscribers.accept(cx, group, &record, link.is_some());
             self.send_to_observers(group, &record, accepted.stamp, accepted.readers);
-            self.store(group, record, accepted.stamp, accepted.stored, link);
+            self.emit_store(group, record, accepted.stamp, accepted.stored, link);
         }
         self.release_stubs(group, accepted.readers);
         if accepted.waiting_costs_too_much {

@@ -11,7 +11,7 @@ use crate::history::IdRange;
 use crate::history::stamps::{Change, Stamps};
 use crate::wire::header;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(crate) struct ArchiveState {
     /// From this time on, each message is in the history, among its losses, or deleted.
     pub(crate) known_from: u64,
@@ -34,15 +34,21 @@ pub(crate) enum Refill {
     Done,
 }
 
-impl ArchiveState {
-    /// The state of a channel that has had no entry yet.
-    pub(crate) fn new() -> Self {
+/// The state of a channel that has had no entry yet.
+impl Default for ArchiveState {
+    fn default() -> Self {
         Self {
             known_from: u64::MAX,
-            ..Self::default()
+            upstream_numbers: Vec::new(),
+            refill: Refill::default(),
+            survey: SurveyState::default(),
+            early_copies: Losses::default(),
+            renewed_at: 0,
         }
     }
+}
 
+impl ArchiveState {
     pub(crate) fn note_entry(&mut self, ts: u64) {
         if self.known_from == u64::MAX {
             self.known_from = ts;

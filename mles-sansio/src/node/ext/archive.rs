@@ -301,7 +301,7 @@ impl Node {
 
     /// Passes an entry to the runtime's store, if there is one. `link` is where the entry came from.
     #[inline]
-    pub(crate) fn store(
+    pub(crate) fn emit_store(
         &mut self,
         group: GroupId,
         record: Record,

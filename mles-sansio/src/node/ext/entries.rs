@@ -8,7 +8,7 @@ use crate::node::deliver::Sender;
 use crate::wire::envelope;
 
 impl Node {
-    /// Serves the members that do not get the plain broadcast. Returns whether the author is a member that gets receipts.
+    /// Serves the members that do not get the plain broadcast. Returns whether the author is a member with a token.
     #[inline]
     pub(crate) fn send_envelopes(
         &mut self,

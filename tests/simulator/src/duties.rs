@@ -351,10 +351,14 @@ impl Monitor {
             return verdict;
         };
         let mut sorted = Vec::from_iter(actions);
+        // The end of a member can make a newcomer join, and the end of the upstream link changes the path.
         sorted.sort_by_key(|action| {
-            action
-                .connection()
-                .is_none_or(|conn| !closes.contains_key(&conn))
+            match action.connection().filter(|conn| closes.contains_key(conn)) {
+                Some(conn) if retry.members.contains_key(&conn) => 0,
+                Some(conn) if retry.upstream() == Some(conn) => 1,
+                Some(_) => 2,
+                None => 3,
+            }
         });
         sorted
             .into_iter()

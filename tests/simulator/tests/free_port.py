@@ -22,6 +22,7 @@ class FreeNode(port.Node):  # type: ignore[misc]
 
     def handle(self, event: dict[str, Any]) -> list[dict[str, Any]]:
         self.last_sent.clear()  # E3.5
+        self.flushed = 0
         actions = super().handle(event)
         for action in actions:
             if frame := action.pop("frame", None):
@@ -29,8 +30,14 @@ class FreeNode(port.Node):  # type: ignore[misc]
                 if "have" in frame:
                     frame["have"][32 * "1"] = 0  # C1.4
                 action["text"] = json.dumps(dict(reversed(frame.items())) | {"note": [1]})  # F1.1
-        # The order between connections is free.
-        return sorted(actions, key=lambda action: action.get("send", action.get("close", "z")))
+        return list(actions)
+
+    def flush(self) -> None:
+        """For each event or timer, the order between connections is free."""
+        super().flush()
+        new = self.actions[self.flushed :]
+        self.actions[self.flushed :] = sorted(new, key=lambda action: action.get("send", action.get("close", "z")))
+        self.flushed = len(self.actions)
 
     def at(self, time: int, do: Callable[[], None], latest: int | None = None) -> Any:
         """A random delay can have either end of its range."""

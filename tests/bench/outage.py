@@ -5,11 +5,12 @@
 
 Both servers have `memory = "96MiB"`, and a relay counts the bytes between them, including those of TLS. The relay
 is down for a minute, while some channels get a message each. Later the replica itself is down for a minute. The time
-runs from the end of the outage until the main server's status shows no backlog.
+runs from the end of the outage until the main server reports all messages as protected.
 """
 
 import argparse
 import os
+import re
 import socket
 import sqlite3
 import ssl
@@ -17,12 +18,13 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from hashlib import sha256
 from pathlib import Path
 
-from replica import Relay, Server, running
+from replica import PATIENCE, Relay, Server, running
 
 OUTAGE = 60
 MEMORY = ["--memory", "96MiB"]
@@ -33,7 +35,8 @@ class BreakableRelay(Relay):
 
     def copy(self, source: socket.socket, sink: socket.socket) -> None:
         if self.is_down:
-            sink.close()
+            with suppress(OSError):
+                sink.shutdown(socket.SHUT_RDWR)
         else:
             super().copy(source, sink)
 
@@ -49,9 +52,20 @@ def publish(program: str, server: Server, channels: range, count: int) -> None:
         list(threads.map(publish_to, channels))
 
 
+def await_protection(root: Server) -> None:
+    """Waits until the server reports that its replica has all earlier messages."""
+    now = time.time()
+    while time.time() < now + PATIENCE:
+        with urllib.request.urlopen(f"http://127.0.0.1:{root.metrics_port}/metrics") as response:
+            times = re.findall(r'mles_replica_protected_seconds\S*"there"\S* (\d+)', response.read().decode())
+        if any(int(until) >= now for until in times):
+            return
+        time.sleep(0.25)
+    sys.exit("the replica does not catch up")
+
+
 def report(job: str, root: Server, replica: Server, relay: Relay, began: float) -> None:
-    root.wait_for(r"mles_archive_peers 1")
-    root.wait_for(r'mles_replica_backlog_channels\S*"there"\S* 0')
+    await_protection(root)
     print(
         f"{job}: {time.perf_counter() - began:.1f} s, {relay.take_bytes()} bytes; "
         f"peak memory: {root.peak_mebibytes()} MiB, and {replica.peak_mebibytes()} MiB on the replica",

@@ -110,7 +110,7 @@ impl Links {
         })
     }
 
-    /// For a new link. A peer that has not restarted continues its rounds (V9.3).
+    /// For a new link. A peer that has not restarted continues its rounds (V9.10).
     /// `peer_is_replica` is `None` unless V10 applies.
     pub(crate) fn open_repair(
         &mut self,
@@ -262,7 +262,7 @@ impl Links {
         }
     }
 
-    /// A channel has a new entry, which some links may not carry (V9.3).
+    /// A channel has a new entry, which some links may not carry (V9.12).
     #[inline]
     pub(crate) fn offer_entry(
         &mut self,
@@ -353,7 +353,7 @@ impl Links {
                 keep,
             } => {
                 if let (Answer::Differs, Some(name)) = (&answer, asker.rounds.channel_to_offer()) {
-                    supplier.offer(name, cx.config.peering.channels); // V9.3
+                    supplier.offer(name, cx.config.peering.channels); // V9.10
                 }
                 if is_partial {
                     asker.note_partial();
@@ -450,7 +450,7 @@ impl Links {
                     .any(|copy| parts.delays(&copy.record))
                 || !link.ready_channels.is_empty()
                 || link.deletions.is_some_and(|sync| sync.is_due);
-            // V9.5: a copy must not overtake the delivery of the same message.
+            // V9.13: a copy must not overtake the delivery of the same message.
             if !is_busy && sync.is_none_or(ChannelSync::is_up_to_date) {
                 let start = batch.frames.len();
                 supplier.write_answer(cx, batch);

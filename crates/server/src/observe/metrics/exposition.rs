@@ -69,9 +69,9 @@ impl Snapshot {
         if let Some(report) = &self.protection {
             text.single("mles_replica_problems", "Warnings of mles status about replicas, or about the upstream of this replica.", report.warnings().len());
             text.labelled("mles_replica_linked", "1 while a replica or another server with an archive is connected.", "name", report.partners.iter().map(|partner| (&partner.name, u8::from(partner.is_linked))));
-            text.copies("mles_replica_protected_seconds", "Time up to which the copy there or here is complete, except in lacking channels, in seconds since 1970; 0 if unknown.", report, |copy| copy.until.unwrap_or(0) / 1_000_000);
-            text.copies("mles_replica_backlog_channels", "Channels with changes that the copy has not confirmed yet.", report, |copy| copy.backlog);
-            text.copies("mles_replica_lacking_channels", "Channels that the copy cannot hold completely.", report, |copy| copy.lacking);
+            text.copies("mles_replica_protected_seconds", "Time up to which the copy there or here is complete, except in lacking channels, in seconds since 1970; 0 if unknown.", report, |copy| Some(copy.and_then(|copy| copy.until).unwrap_or(0) / 1_000_000));
+            text.copies("mles_replica_backlog_channels", "Channels with changes that the copy has not confirmed yet.", report, |copy| Some(copy?.backlog));
+            text.copies("mles_replica_lacking_channels", "Channels that the copy cannot hold completely.", report, |copy| Some(copy?.lacking));
         }
         if let Some(backups) = &self.backups {
             text.single("mles_backup_last_good_seconds", "Start of the last backup without damage, in seconds since 1970; 0 before the first.", backups.last_good.as_ref().map_or(0, |backup| backup.time));
@@ -177,16 +177,19 @@ impl Exposition {
         name: &'static str,
         help: &str,
         report: &Report,
-        value: fn(&Coverage) -> u64,
+        value: fn(Option<&Coverage>) -> Option<u64>,
     ) {
         self.family(name, help);
         for partner in &report.partners {
-            let state = partner.state.clone().unwrap_or_default();
-            for (copy, coverage) in [("there", &state.there), ("here", &state.here)] {
-                self.sample(
-                    format_args!("{{name=\"{}\",copy=\"{copy}\"}}", partner.name),
-                    value(coverage),
-                );
+            let there = partner.state.as_ref().map(|state| &state.there);
+            let here = partner.state.as_ref().map(|state| &state.here);
+            for (copy, coverage) in [("there", there), ("here", here)] {
+                if let Some(value) = value(coverage) {
+                    self.sample(
+                        format_args!("{{name=\"{}\",copy=\"{copy}\"}}", partner.name),
+                        value,
+                    );
+                }
             }
         }
     }

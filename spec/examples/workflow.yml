@@ -26,8 +26,7 @@ jobs:
         run: |
           mkdir kit && curl -fsSL "$KIT_URL" | tar -xz -C kit --strip-components=1
 
-          # Remove these lines if you have no state machine. The simulator requires peering.
-          kit/mles-conformance --compare "$STATE_MACHINE"
+          # Remove this line if you have no state machine. The simulator requires peering.
           kit/mles-simulator --seeds 0..200 --node "$STATE_MACHINE" --junit simulator.xml
 
           # Remove these lines if you have no server.

@@ -42,6 +42,11 @@ impl KnownFailures {
                 .filter_map(|line| line.split('#').next());
             entries.extend(lines.flat_map(str::split_whitespace).map(str::to_owned));
         }
+        let words = entries
+            .iter()
+            .flat_map(|entry| entry.split(','))
+            .filter(|word| !word.is_empty());
+        let entries = Vec::from_iter(words.map(str::to_uppercase));
         if let Some(entry) = entries
             .iter()
             .find(|entry| !clauses::ids().any(|clause| covers(entry, clause)))
@@ -69,5 +74,16 @@ impl KnownFailures {
         entries
             .filter(|entry| !properties.iter().any(|property| excuses(entry, property)))
             .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::KnownFailures;
+
+    #[test]
+    fn entries_may_have_commas_and_lower_case() {
+        let known = KnownFailures::read(vec!["u1.6,R1,".into()], &[]).unwrap();
+        assert_eq!(known.entries, ["U1.6", "R1"]);
     }
 }

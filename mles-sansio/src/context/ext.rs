@@ -1,6 +1,7 @@
 //! What all parts know of the archive and of the trusted time (spec: V4, V8).
 
 use alloc::boxed::Box;
+use core::time::Duration;
 
 use super::Context;
 use crate::Arc;
@@ -33,6 +34,14 @@ pub(crate) struct Archive {
 }
 
 impl Context {
+    /// A replica without an upstream protects nothing, so it dials more often than U1.3 says.
+    pub(crate) fn dial_wait_max(&self, has_upstream: bool) -> Duration {
+        if self.archive.is_replica && self.archive.profile.is_some() && !has_upstream {
+            return Duration::from_secs(8); // V10.1
+        }
+        Duration::MAX
+    }
+
     /// The retention of a channel, if it is kept.
     pub(crate) fn retention(&self, group: GroupId) -> Option<Retention> {
         let retentions = self

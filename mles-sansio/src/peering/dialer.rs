@@ -44,6 +44,8 @@ pub(super) struct Situation<'a> {
     pub(super) upstream_peer: Option<PeerId>,
     /// Whether no dial may be scheduled.
     pub(super) paused: bool,
+    /// Limit on the wait after the last peer of the list.
+    pub(super) wait_max: Duration,
     pub(super) out: &'a mut Sink,
 }
 
@@ -197,8 +199,8 @@ impl Dialer {
         let mut left = self.peers.iter().skip(self.next);
         if !left.any(|peer| self.is_due(cx, *peer)) {
             self.next = 0;
-            wait = self.backoff;
-            self.backoff = (wait * 2).min(max);
+            wait = self.backoff.min(cx.wait_max);
+            self.backoff = (self.backoff * 2).min(max);
         }
         let wait = self.with_jitter(cx, wait);
         self.schedule_dial(cx, wait);

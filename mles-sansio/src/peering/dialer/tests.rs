@@ -18,6 +18,7 @@ fn with_dialer(test: impl FnOnce(&mut Dialer, &mut Situation)) {
         has_upstream: false,
         upstream_peer: None,
         paused: false,
+        wait_max: Duration::MAX,
         out: &mut Sink::default(),
     };
     let mut dialer = Dialer::default();

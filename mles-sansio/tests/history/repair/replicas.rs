@@ -1,8 +1,8 @@
 //! A server and its replica confirm what they have of each other (`spec/replicas.md`).
 
-use mles_sansio::Frame;
 use mles_sansio::internal::protection::{Lack, Protection, protections};
 use mles_sansio::publish::Caller;
+use mles_sansio::{DialFault, Frame, Output, PeerId};
 
 use super::*;
 
@@ -241,4 +241,27 @@ fn changes_are_confirmed_during_the_daily_comparison() {
         "changes"
     );
     assert_eq!(exchange(&mut server, peer, no_changes(3, 1))["after"], ROOM);
+}
+
+/// V10.1. The wait varies by a quarter.
+#[test]
+fn a_replica_dials_at_least_every_ten_seconds() {
+    let mut server = Server::kept(9);
+    server.step(Input::EnableRepair { is_replica: true });
+    server.step(Input::Describe(Box::default()));
+    let peer = PeerId(0);
+    server.step(Event::Peers { peers: vec![peer] });
+    for _ in 0..12 {
+        server.wait(10 * SECOND);
+        assert!(
+            server
+                .outputs
+                .drain(..)
+                .any(|output| matches!(output, Output::Dial { .. }))
+        );
+        server.step(Event::DialFailed {
+            peer,
+            why: DialFault::Unreachable,
+        });
+    }
 }

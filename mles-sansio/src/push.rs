@@ -104,7 +104,6 @@ pub struct Notification {
 
 /// An item of [`Node::push_effects`](crate::Node::push_effects). New programs use [`Output`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Effect {
     /// Store this subscription, in place of one with the same endpoint and channel. A notification
     /// that still waits for it is obsolete.

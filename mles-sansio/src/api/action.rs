@@ -16,7 +16,6 @@ use crate::api::{
 /// The runtime executes actions in order, and sends each connection its frames in that order. An
 /// action for a connection that no longer exists has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub enum Action {
     /// Queue frames for one connection.
     Send {
@@ -171,7 +170,6 @@ impl TryFrom<Output> for Action {
 /// these are taken.
 #[derive(Debug)]
 #[must_use = "actions that are not executed are lost to the clients"]
-#[doc(hidden)]
 pub struct Actions<'a> {
     pub(crate) queue: &'a mut VecDeque<Action>,
     /// The entry to store that has a [`Sent`]. An event brings one at most.

@@ -141,7 +141,6 @@ impl Client {
 /// An output of [`Client::handle`]. New programs use [`ClientOutput`], which also covers the
 /// optional features.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub enum ClientAction {
     /// Open a connection: TCP, TLS, and the upgrade with the subprotocol. Report `Opened` or
     /// `Failed`.
@@ -185,7 +184,6 @@ pub enum ClientAction {
 /// The actions of one event, in order; see [`Actions`](crate::Actions).
 #[derive(Debug)]
 #[must_use = "actions that are not executed are lost"]
-#[doc(hidden)]
 pub struct ClientActions<'a>(&'a mut VecDeque<(ClientAction, Option<Envelope>)>);
 
 impl ClientActions<'_> {

@@ -16,6 +16,7 @@ use crate::port::{Port, PortAction, PortSetup, TICK};
 use crate::trace::{Call, Moment, shorten};
 use crate::world::{Detail, Outcome};
 
+mod channels;
 mod clients;
 mod peers;
 

@@ -103,7 +103,7 @@ fn both_servers_name_what_the_replica_lacks(pair: &Pair) {
     let options = "--replica --keep family=1y --keep meter=7d --max-message 128KiB";
     let replica = spare.launch(options).below(&[&main]).start();
     for (site, server, copy) in [(&site, &main, "there"), (&spare, &replica, "here")] {
-        let read = || copies(site, server)[0][copy].take();
+        let read = || copies(site, server)[0][copy].clone();
         wait_until("three lacks", read, |copy| copy["lacking"] == 3);
         assert_eq!(
             column(read()["examples"].as_array().unwrap(), "reason"),

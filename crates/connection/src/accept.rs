@@ -200,7 +200,7 @@ impl AcceptBackoff {
     pub fn no_thread(&mut self, error: &io::Error) -> Duration {
         if self.threads.is_new(Instant::now()) {
             tracing::warn!(
-                "out of threads ({error}): dropping new connections; lower --filelimit or raise the limit (ulimit -u, TasksMax=)"
+                "out of threads ({error}): dropping new connections; lower --max-pending-connections or raise the limit (ulimit -u, TasksMax=)"
             );
         }
         BACK_OFF

@@ -167,7 +167,7 @@ impl Reservation {
         let Some(owner) = ledger.owners.get(&ticket) else {
             return Vec::new();
         };
-        // An upload reads little beyond its room, and `--filelimit` bounds the number of uploads.
+        // An upload reads little beyond its room, and `--max-pending-connections` bounds the number of uploads.
         let counts_excess = matches!(owner, Owner::Session(_));
         let mut evicted = ledger.turns.update(Instant::now(), ticket, arrival);
         let room = ledger.turns.room(ticket);

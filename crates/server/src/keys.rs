@@ -48,7 +48,7 @@ use line::Parsed;
 pub struct KeyList {
     /// With their numbers, from 1.
     pub lines: Vec<(usize, Line)>,
-    /// The rule for `MLES_KEY` or `--key-file`.
+    /// The rule for `MLES_KEY` or `--shared-key-file`.
     shared: Option<Rule>,
     /// Likely errors in the text, with their line numbers.
     doubts: Vec<(usize, &'static str)>,
@@ -294,7 +294,7 @@ pub fn first_mistake(mistakes: &[String]) -> String {
 /// The first line of a new file.
 pub const HEADING: &str = "# who  key  permissions  channels  expiry date  name=\n";
 
-/// What the log and the metrics call `MLES_KEY` and the key of `--key-file`.
+/// What the log and the metrics call `MLES_KEY` and the key of `--shared-key-file`.
 const SHARED: &str = "MLES_KEY";
 
 /// Limit on lines with rules. Each one makes a join slower.

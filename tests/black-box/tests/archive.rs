@@ -19,6 +19,7 @@ mod payloads;
 mod positions;
 mod protection;
 mod recovery;
+mod renamed_settings;
 mod replicas;
 mod restores;
 mod revivals;

@@ -204,7 +204,7 @@ fn several_addresses(binary: &Binary) {
 fn too_few_descriptors(binary: &Binary) {
     let server = Launch::with_descriptors(binary, 64).start();
     let log = server.log();
-    server.wait_for_warning(&["64 descriptors", "--filelimit"]);
+    server.wait_for_warning(&["64 descriptors", "--max-pending-connections"]);
     // More connections than there are descriptors: they displace each other, or are refused.
     let _waiting: Vec<_> = (0..100).map(|_| server.tcp()).collect();
     let mut members = Vec::new();

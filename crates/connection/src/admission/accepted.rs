@@ -59,7 +59,9 @@ impl Accepted {
             sockets.evicted.insert(id);
             // Its owner sees the end of the stream.
             let _ = evicted.shutdown(Shutdown::Both);
-            tracing::debug!("evicted a pending connection for a new one (--filelimit)");
+            tracing::debug!(
+                "evicted a pending connection for a new one (--max-pending-connections)"
+            );
         }
         Some(Self {
             stream,

@@ -107,7 +107,9 @@ impl fmt::Display for Refused {
             Refused::Rate => "too many new connections from its source (--rate-limit)",
             Refused::PerIp => "too many connections from its source (--per-ip-limit)",
             Refused::Sessions => "too many sessions (--max-sessions)",
-            Refused::NotPending => "evicted for a newer connection (--filelimit), or closed",
+            Refused::NotPending => {
+                "evicted for a newer connection (--max-pending-connections), or closed"
+            }
         })
     }
 }

@@ -197,8 +197,7 @@ fn is_authority_folder(name: &str) -> bool {
 /// Whether a setting names files that the server reads.
 pub(super) fn names_content(key: &str) -> bool {
     key != "control"
-        && settings::all()
-            .any(|setting| setting.key == key && matches!(setting.kind, Kind::File(_)))
+        && settings::named(key).is_some_and(|setting| matches!(setting.kind, Kind::File(_)))
 }
 
 /// Whether this path leads to a file inside a backup.

@@ -13,7 +13,7 @@ use mles_common::io::text::{OWN_LINE, trimmed};
 use super::document::Document;
 use super::kind::Kind;
 use super::layer::{Env, RawValue};
-use super::settings::CONFIG;
+use super::settings::{CONFIG, Setting};
 use super::settings_text::SettingsText;
 use super::{settings, units};
 
@@ -22,6 +22,8 @@ use super::{settings, units};
 pub(crate) struct Check {
     /// By key.
     given: BTreeMap<&'static str, RawValue>,
+    /// The name by which each setting was given, by key. It can be the former key.
+    spellings: BTreeMap<&'static str, &'static str>,
     pub(crate) mistakes: Vec<String>,
     /// Only `--check-config` looks for them.
     pub(crate) warnings: Vec<String>,
@@ -48,12 +50,15 @@ impl Check {
                 document.damaged = check.given(CONFIG.key).is_some();
             }
         }
-        for key in settings::all().map(|setting| setting.key) {
-            check.given.extend(document.take(key).map(|raw| (key, raw)));
-            if key == "history-file" {
-                check.written_history_file = check.given(key).cloned();
+        for setting in settings::all() {
+            check.add_layer(setting, |name| document.take(name));
+            if setting.key == "history-file" {
+                check.written_history_file = check.given(setting.key).cloned();
             }
-            check.add(key, texts(options, key), env);
+            check.add_layer(setting, |name| RawValue::of_variable(setting, name, env));
+            check.add_layer(setting, |name| {
+                RawValue::of_option(name, texts(options, name))
+            });
         }
         check.written = SettingsText(std::mem::take(&mut document.text));
         check.incomplete = document.damaged;
@@ -61,13 +66,27 @@ impl Check {
         check
     }
 
-    /// Takes a setting from its option, which has one text for each time that it was given, or else from its variable.
-    /// Both replace the value of the file.
+    /// Replaces a setting's value if `find` has one. A layer may use only one of the setting's names.
+    fn add_layer(&mut self, setting: &Setting, mut find: impl FnMut(&str) -> Option<RawValue>) {
+        let mut places = Vec::new();
+        for name in setting.names() {
+            if let Some(raw) = find(name) {
+                self.given.insert(setting.key, raw);
+                self.spellings.insert(setting.key, name);
+                places.push(self.name(setting.key));
+            }
+        }
+        if let [new, former] = &places[..] {
+            self.mistakes.push(format!(
+                "{new} and {former} are the same setting: keep one of them"
+            ));
+        }
+    }
+
+    /// Takes a setting that no file can contain from its option, or else from its variable.
     pub(crate) fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
-        let raw = match texts.is_empty() {
-            false => Some(RawValue::untyped(texts, format!("--{key}"))),
-            true => RawValue::of_variable(settings::get(key), env),
-        };
+        let raw = RawValue::of_option(key, texts)
+            .or_else(|| RawValue::of_variable(settings::get(key), key, env));
         self.given.extend(raw.map(|raw| (key, raw)));
     }
 
@@ -90,7 +109,10 @@ impl Check {
         match self.origin(key) {
             DEFAULT => format!("{key} ({DEFAULT})"),
             origin if origin.starts_with("--") || origin.starts_with("MLES_") => origin.to_owned(),
-            origin => format!("{origin}: {key}"),
+            origin => format!(
+                "{origin}: {}",
+                self.spellings.get(key).copied().unwrap_or(key)
+            ),
         }
     }
 

@@ -28,7 +28,12 @@ fn server() -> Command {
         let heading = (*section != GENERAL).then_some(*section);
         settings
             .iter()
-            .map(move |it| argument(it).help_heading(heading))
+            .flat_map(|setting| {
+                [argument(setting)]
+                    .into_iter()
+                    .chain(former_argument(setting))
+            })
+            .map(move |argument| argument.help_heading(heading))
     });
     Command::new(SMOL)
         .version(env!("CARGO_PKG_VERSION"))
@@ -76,6 +81,14 @@ fn argument(setting: &Setting) -> Arg {
         Kind::Number(..) | Kind::File(_) | Kind::Directory | Kind::Text(..) => argument,
     };
     describe(argument, setting.summary, setting.help, &setting.details())
+}
+
+/// The option for a former key. An alias would not tell an error message which name was given.
+fn former_argument(setting: &Setting) -> Option<Arg> {
+    let name = setting.former_key?;
+    let argument = argument(setting).id(name).long(name).short(None);
+    let help = format!("Former name of `{}`.", setting.key);
+    Some(describe(argument, "", &help, &[]))
 }
 
 /// Gives an option its help. Without a summary `-h` leaves it out, and shells show the first sentence.

@@ -94,7 +94,7 @@ impl Document {
         let ends_key = |c: char| matches!(c, '=' | ':') || c.is_whitespace();
         let mut words = written.trim_start().split(ends_key);
         let key = words.next().unwrap_or_default();
-        let setting = settings::all().find(|setting| setting.key == key);
+        let setting = settings::named(key);
         let message = error.message();
         let mistake = if let Some(refusal) = secret_refusal(key) {
             refusal
@@ -175,11 +175,12 @@ fn refusal(key: &str, kind: ValueKind) -> String {
     let plain = plain.strip_prefix("mles-").unwrap_or(&plain);
     let likeness = |known: &str| strsim::jaro(known, plain);
     let nearest = settings::all()
-        .map(|setting| setting.key)
+        .flat_map(Setting::names)
         .max_by(|one, other| likeness(one).total_cmp(&likeness(other)))
-        .filter(|known| likeness(known) > 0.7);
+        .filter(|known| likeness(known) > 0.7)
+        .and_then(settings::named);
     match nearest {
-        Some(known) => format!("{key}: no such setting; the nearest is {known}"),
+        Some(known) => format!("{key}: no such setting; the nearest is {}", known.key),
         None => format!(
             "{key}: no such setting; mles --help lists them, and the key of --limit is limit"
         ),

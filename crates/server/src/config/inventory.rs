@@ -16,6 +16,7 @@ use super::{Config, settings};
 use crate::tls::self_signed::data_directory;
 
 /// A running server tells `mles backup` this, because only it knows its options and variables. All paths are absolute.
+/// The maps use each setting's [stored key](settings::Setting::stored_key).
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Inventory {
@@ -89,7 +90,7 @@ impl Check {
         let absolute = |path: PathBuf| std::path::absolute(&path).unwrap_or(path);
         let secrets = SECRETS.iter().filter_map(|secret| {
             Some((
-                secret.file.to_owned(),
+                secret.stored_key().to_owned(),
                 env(secret.variable)?.into_encoded_bytes(),
             ))
         });
@@ -111,9 +112,11 @@ impl Check {
             if matches!(setting.kind, Kind::File(_) | Kind::Directory) {
                 let paths = raw.paths(setting.kind.most() > 1).unwrap_or_default();
                 let paths = paths.into_iter().map(absolute).collect();
-                inventory.paths.insert(setting.key.to_owned(), paths);
+                inventory
+                    .paths
+                    .insert(setting.stored_key().to_owned(), paths);
             } else if raw.kind == ValueKind::Untyped && !is_of_installation {
-                inventory.settings.set(setting.key, &raw.texts);
+                inventory.settings.set(setting.stored_key(), &raw.texts);
             }
         }
         inventory

@@ -1,5 +1,7 @@
 //! The keys that are given in a variable or in a file of their own, and never as an option.
 
+use super::settings::{self, CLIENT_KEY_FILE};
+
 /// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
 pub(crate) struct Secret {
     /// What `--check-config` calls it.
@@ -10,12 +12,25 @@ pub(crate) struct Secret {
     pub(crate) what: &'static str,
 }
 
+impl Secret {
+    /// The name of its file's setting in an inventory.
+    pub(crate) fn stored_key(&self) -> &'static str {
+        settings::get(self.file).stored_key()
+    }
+}
+
 /// The key of the clients (A1.1).
 pub(crate) const SHARED_KEY: Secret = Secret {
     key: "key",
     variable: "MLES_KEY",
-    file: "key-file",
+    file: "shared-key-file",
     what: "shared key",
+};
+
+/// The key that a command-line client presents.
+pub(crate) const CLIENT_KEY: Secret = Secret {
+    file: CLIENT_KEY_FILE.key,
+    ..SHARED_KEY
 };
 
 /// The key of the servers (O1.4).

@@ -8,7 +8,7 @@ use mles_common::io::{file, text};
 
 use super::kind::ValueKind;
 use super::service_links;
-use super::settings::Setting;
+use super::settings::{self, Setting};
 
 /// Looks up a variable of the environment.
 pub(crate) type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
@@ -26,9 +26,15 @@ pub(crate) struct RawValue {
 }
 
 impl RawValue {
-    /// The value of a variable. An empty one counts as not set, and so does one with the address of a service.
-    pub(super) fn of_variable(setting: &Setting, env: Env<'_>) -> Option<RawValue> {
-        let name = setting.variable();
+    /// The value of an option, which has one text for each time that it was given.
+    pub(super) fn of_option(name: &str, texts: Vec<OsString>) -> Option<RawValue> {
+        (!texts.is_empty()).then(|| RawValue::untyped(texts, format!("--{name}")))
+    }
+
+    /// The value of the variable for one name of a setting. An empty variable counts as not set, and so does one with
+    /// the address of a service.
+    pub(super) fn of_variable(setting: &Setting, name: &str, env: Env<'_>) -> Option<RawValue> {
+        let name = settings::variable(name);
         let text = env(&name).filter(|text| !service_links::is_address(&name, text));
         let text = unquoted(text?)?;
         // Such as `${A},${B}` without A and B.

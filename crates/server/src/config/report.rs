@@ -209,14 +209,20 @@ fn open_to_all(file: &NamedFile) -> Option<String> {
 
 /// The values in the order of the settings, one line each, in columns.
 fn table(check: &Check) -> String {
+    let value_of = |key: &str| check.values.get(key).map(String::as_str);
     let mut rows = Vec::new();
     for setting in [CONFIG].into_iter().chain(settings::all()) {
+        let value = value_of(setting.key).unwrap_or(setting.default);
+        rows.push([setting.key, value, check.origin(setting.key)].map(one_line));
+        // Scripts look for the row of a former key.
+        if let Some(former_key) = setting.former_key {
+            let origin = format!("former name of {}", setting.key);
+            rows.push([former_key, value, &origin].map(one_line));
+        }
         // A secret follows the setting for its file.
-        let secret = SECRETS.iter().find(|secret| secret.file == setting.key);
-        let secret = secret.map(|secret| (secret.key, "not set"));
-        for (key, default) in [(setting.key, setting.default)].into_iter().chain(secret) {
-            let value = check.values.get(key).map_or(default, String::as_str);
-            rows.push([key, value, check.origin(key)].map(one_line));
+        if let Some(secret) = SECRETS.iter().find(|secret| secret.file == setting.key) {
+            let value = value_of(secret.key).unwrap_or("not set");
+            rows.push([secret.key, value, check.origin(secret.key)].map(one_line));
         }
     }
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();

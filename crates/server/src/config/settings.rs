@@ -3,6 +3,10 @@
 //!
 //! To add a setting, add it here, and follow the steps in `crates/server/README.md`.
 
+mod names;
+
+pub(crate) use names::{named, variable};
+
 use super::kind::Kind::{self, Directory, File, Number, Switch, Text};
 use super::kind::Unit::{Bytes, Count, Time};
 use super::kind::{ANY, TIMEOUT};
@@ -11,6 +15,8 @@ use super::units::{GIB, KIB, MIB};
 /// A setting that the option `--KEY`, the variable `MLES_KEY` and the key in the configuration file can give.
 pub(crate) struct Setting {
     pub(crate) key: &'static str,
+    /// The key of earlier releases, which still works as an option, as a variable and in the file.
+    pub(super) former_key: Option<&'static str>,
     /// The short form of the option.
     pub(super) short: Option<char>,
     pub(crate) kind: Kind,
@@ -27,6 +33,7 @@ pub(crate) struct Setting {
 /// What most settings have.
 const SETTING: Setting = Setting {
     key: "",
+    former_key: None,
     short: None,
     kind: File(1),
     default: "none",
@@ -98,12 +105,12 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// File whose first line is the shared key, which works like one password for all clients. Spaces and quotes
         /// are part of the key. You can set MLES_KEY to the key instead, but not both. For personal keys, see `keys`.
         /// If the server has neither kind of key, anyone who can connect can read and publish.
-        "key-file": File(1), example: &["shared.key"];
+        "shared-key-file": File(1), former_key: Some("key-file"), example: &["shared.key"];
 
         /// Key file, which lists a personal key and its permissions for each person or device. The command mles invite
         /// adds a line to this file. To revoke a key, run mles revoke. The server reloads a changed file within
-        /// seconds, and closes the sessions that are no longer allowed. A shared key (`key-file`) remains valid in
-        /// addition to the personal keys.
+        /// seconds, and closes the sessions that are no longer allowed. A shared key (`shared-key-file`) remains valid
+        /// in addition to the personal keys.
         "keys": File(1), example: &["keys"], summary: "Require a personal key from this key file";
 
         /// Number of private channels that each personal key may create. With a value above 0, every key that may read
@@ -266,8 +273,8 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
     "Limits" {
         /// Maximum memory of the server. The buffers for clients follow from it. At the limit, the server slows or
         /// refuses the clients that cause the load. The defaults of `max-message`, `history-bytes`, `outbox`,
-        /// `max-sessions`, `filelimit`, `threads` and `compression-cache` shrink to fit. If the values that you give do
-        /// not fit, the server does not start.
+        /// `max-sessions`, `max-pending-connections`, `threads` and `compression-cache` shrink to fit. If the values
+        /// that you give do not fit, the server does not start.
         "memory": Number(Bytes, crate::memory::MEMORY_MIN..=1024 * GIB), example: &["1GiB"];
 
         /// Maximum number of concurrent sessions. At this limit, the server refuses new sessions.
@@ -276,9 +283,9 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
 
         /// Maximum number of concurrent connections that have not joined a channel. Above this limit, the server closes
         /// a connection from the address that has the most such connections. In the first 10 to 60 s after a start, new
-        /// connections wait instead. Despite its name, which comes from the original Mles server, this setting does not
-        /// limit files.
-        "filelimit": Number(Count("N"), 1..=1_000_000), short: Some('f'), default: "256";
+        /// connections wait instead.
+        "max-pending-connections": Number(Count("N"), 1..=1_000_000), former_key: Some("filelimit"),
+            short: Some('f'), default: "256";
 
         /// Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network. The server checks
         /// this limit before the TLS handshake. The setting does not limit messages. 0 means no limit.
@@ -406,14 +413,20 @@ pub(crate) const CLIENT_TIMEOUT: &Setting = &Setting {
     ..SETTING
 };
 
+/// An option of the clients. The file contains the client's own key, which need not be the shared key.
+pub(super) const CLIENT_KEY_FILE: &Setting = &Setting {
+    key: "key-file",
+    ..SETTING
+};
+
 /// All settings of the server, in order.
 pub(crate) fn all() -> impl Iterator<Item = &'static Setting> {
     SECTIONS.iter().flat_map(|(_, settings)| *settings)
 }
 
-/// All settings that have a variable: those of the server, and two options.
+/// All settings that have a variable: those of the server, and three options.
 pub(super) fn with_variables() -> impl Iterator<Item = &'static Setting> {
-    all().chain([CONFIG, CLIENT_TIMEOUT])
+    all().chain([CONFIG, CLIENT_TIMEOUT, CLIENT_KEY_FILE])
 }
 
 /// The setting of a key that the code names.
@@ -423,11 +436,6 @@ pub(crate) fn get(key: &str) -> &'static Setting {
 }
 
 impl Setting {
-    /// Its variable.
-    pub(crate) fn variable(&self) -> String {
-        format!("MLES_{}", self.key.to_uppercase().replace('-', "_"))
-    }
-
     /// The default, if it is a number.
     pub(crate) fn default_number(&self) -> Option<u64> {
         match &self.kind {

@@ -1,4 +1,6 @@
 //! Changes single settings in the text of a configuration file, and keeps the rest of the text.
+//!
+//! A key and its former key find the same line.
 
 use std::ffi::OsStr;
 use std::ops::Range;
@@ -6,6 +8,8 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use toml::de::DeTable;
+
+use super::settings;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct SettingsText(pub(crate) String);
@@ -19,16 +23,18 @@ impl SettingsText {
         self.0.get(self.span(key)?)
     }
 
-    /// Replaces or appends a setting.
+    /// Replaces or appends a setting. An existing line keeps its name.
     pub(crate) fn set(&mut self, key: &str, values: &[impl AsRef<OsStr>]) {
         let values = Vec::from_iter(values.iter().map(|value| value.as_ref().to_string_lossy()));
+        let found = self.find(key);
+        let key = found.as_ref().map_or(key, |(name, _)| name);
         // TOML reads the strings and arrays of JSON.
         let line = match &values[..] {
             [value] => format!("{key} = {}", json!(value)),
             values => format!("{key} = {}", json!(values)),
         };
-        match self.span(key) {
-            Some(span) => self.0.replace_range(span, &line),
+        match found {
+            Some((_, span)) => self.0.replace_range(span, &line),
             None => self.0 += &format!("\n{line}\n"),
         }
     }
@@ -42,13 +48,21 @@ impl SettingsText {
     }
 
     fn span(&self, key: &str) -> Option<Range<usize>> {
+        Some(self.find(key)?.1)
+    }
+
+    /// The name by which the text gives a setting, and the place of that name and its value.
+    fn find(&self, key: &str) -> Option<(String, Range<usize>)> {
+        let setting = settings::named(key)?;
         let (table, _) = DeTable::parse_recoverable(&self.0);
         let (name, value) = table
             .get_ref()
             .iter()
-            .find(|(name, _)| name.get_ref() == key)?;
+            .find(|(name, _)| setting.has_name(name.get_ref()))?;
         // In a text with errors, a value can lie anywhere.
-        Some(name.span().start..value.span().end).filter(|span| self.0.get(span.clone()).is_some())
+        let span = name.span().start..value.span().end;
+        self.0.get(span.clone())?;
+        Some((name.get_ref().to_string(), span))
     }
 }
 

@@ -16,6 +16,7 @@ use crate::test_dir::TestDir;
 mod archive;
 mod check_config;
 mod cli;
+mod former_keys;
 mod manual;
 mod mistakes;
 mod pages;
@@ -224,7 +225,7 @@ fn every_setting(name: &dyn Fn(&str) -> String) -> Config {
             plain: vec![PlainAddress::Unix("/sock".into())],
             trusted: vec!["10.0.0.0/8".parse().unwrap()],
         },
-        key: KeySource::File(file("key-file", "/f")),
+        key: KeySource::File(file("shared-key-file", "/f")),
         keys: Some(file("keys", "/keys")),
         limit: 3,
         history_channel_bytes: 4,

@@ -40,7 +40,11 @@ pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) 
 pub fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
     let names = names.filter_map(|name| name.into_string().ok());
     let all: Vec<String> = names.filter(|name| name.starts_with("MLES_")).collect();
-    let is_setting = |name: &str| settings::with_variables().any(|it| it.variable() == name);
+    let is_setting = |name: &str| {
+        settings::with_variables()
+            .flat_map(settings::Setting::names)
+            .any(|known| settings::variable(known) == name)
+    };
     let is_internal =
         |name: &str| [HANDOVER_VARIABLE, LISTENING_VARIABLE, IMAGE_VARIABLE].contains(&name);
     let is_known =

@@ -70,7 +70,7 @@ impl Config {
             )),
             (is_reachable && !self.has_keys()).then(|| format!(
                 "{reachable}: other machines can connect, and join every channel without a shared key; set MLES_KEY or \
-                 give --key-file"
+                 give --shared-key-file"
             )),
             self.metrics.filter(for_others).map(|address| format!(
                 "--metrics {address}: other machines can read the metrics, without encryption or a key; give a loopback \

@@ -25,7 +25,7 @@ pub enum KeySource {
 }
 
 impl KeySource {
-    /// The key itself: reads the file of `--key-file`, whose first line without its line end (LF or CRLF) is the key.
+    /// The key itself: reads the file, whose first line without its line end (LF or CRLF) is the key.
     ///
     /// # Errors
     /// One line that says what to do: the file can't be read, its first line is empty, white space alone or longer than

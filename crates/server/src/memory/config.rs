@@ -18,7 +18,7 @@ const KEYS: [&str; 8] = [
     "outbox",
     "compression-cache",
     "max-sessions",
-    "filelimit",
+    "max-pending-connections",
     "threads",
 ];
 
@@ -58,7 +58,7 @@ impl Check {
         self.set_default("history-bytes", show_size(demand.history));
         self.set_default("compression-cache", (demand.cache / MIB).to_string());
         self.set_default("max-sessions", demand.sessions.to_string());
-        self.set_default("filelimit", demand.requests.to_string());
+        self.set_default("max-pending-connections", demand.requests.to_string());
         self.set_default("threads", demand.threads.to_string());
         let is_cramped = scale < SCALE_AMPLE.min(memory / 2);
         Some(Budgets { share, is_cramped })
@@ -77,8 +77,8 @@ impl Check {
         let cores = available_parallelism()
             .map_or(1, |cores| cores.get() as u64)
             .min(THREADS_MAX.into());
-        let requests = self.explicit("filelimit").unwrap_or(capped(
-            "filelimit",
+        let requests = self.explicit("max-pending-connections").unwrap_or(capped(
+            "max-pending-connections",
             (scale / 2).max(REQUESTS_MIN.min(scale - SCALE_MIN / MIB)),
         ));
         let open_files = getrlimit(Resource::Nofile).maximum;

@@ -42,7 +42,9 @@ pub fn descriptors(
         less.push(format!("--max-sessions is {sessions} instead of {wanted}"));
     }
     if pending < u64::from(filelimit) {
-        less.push(format!("--filelimit is {pending} instead of {filelimit}"));
+        less.push(format!(
+            "--max-pending-connections is {pending} instead of {filelimit}"
+        ));
     }
     let shortage = (!less.is_empty()).then(|| {
         let wanted = needed.unwrap_or(2 * u64::from(filelimit) + RESERVED);
@@ -137,7 +139,7 @@ mod tests {
             max_sessions: 112,
             filelimit: 112,
             shortage: shortage(
-                "--max-sessions is 112 instead of 200, --filelimit is 112 instead of 256: \
+                "--max-sessions is 112 instead of 200, --max-pending-connections is 112 instead of 256: \
                  the process may open only 256 descriptors; raise its hard limit to 488 (ulimit -Hn, LimitNOFILE= of systemd)",
             ),
         };
@@ -147,7 +149,7 @@ mod tests {
             max_sessions: 1,
             filelimit: 1,
             shortage: shortage(
-                "--filelimit is 1 instead of 256: the process may open only 0 descriptors; \
+                "--max-pending-connections is 1 instead of 256: the process may open only 0 descriptors; \
                  raise its hard limit to 544 (ulimit -Hn, LimitNOFILE= of systemd)",
             ),
         };

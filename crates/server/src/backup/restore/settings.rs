@@ -16,7 +16,7 @@ use crate::config::settings;
 use crate::config::settings_text::SettingsText;
 use crate::keys::KeyList;
 
-/// The settings whose files decide who may connect, and what the operator calls those files.
+/// The stored keys of the settings whose files decide who may connect, and what the operator calls those files.
 const ACCESS: [(&str, &str); 4] = [
     ("keys", "key file"),
     ("key-file", "shared key"),
@@ -82,8 +82,8 @@ impl<'a, 'r> Plan<'a, 'r> {
     fn report_changes(&mut self) {
         let current = self.restore.current;
         let keys = settings::all()
-            .map(|setting| setting.key)
-            .filter(|key| !current.paths.contains_key(*key));
+            .filter(|setting| !current.paths.contains_key(setting.stored_key()))
+            .map(|setting| setting.key);
         let changed = keys.filter(|key| {
             current
                 .settings
@@ -137,7 +137,8 @@ impl<'a, 'r> Plan<'a, 'r> {
             if let Some(origin) = &file.origin {
                 let path = self.restore.config_file.with_file_name(&file.name);
                 self.report.notes.push(format!(
-                    "The setting {key} now names '{}' instead of '{}'.",
+                    "The setting {} now names '{}' instead of '{}'.",
+                    settings::named(key).map_or(key, |setting| setting.key),
                     path.display(),
                     origin.display()
                 ));
@@ -154,7 +155,7 @@ impl<'a, 'r> Plan<'a, 'r> {
         let saved = self.named(key).first().and_then(|file| self.saved(file));
         let variable = SECRETS
             .iter()
-            .find(|secret| secret.file == key && current.secrets.contains_key(key));
+            .find(|secret| secret.stored_key() == key && current.secrets.contains_key(key));
         if let Some(secret) = variable {
             self.text.disable(key);
             self.report

@@ -13,7 +13,7 @@ use super::{arguments, hyphens};
 use crate::cli::secret;
 use crate::config::check::Check;
 use crate::config::exit::{Exit, IN_ARGUMENTS};
-use crate::config::key_variables::SHARED_KEY;
+use crate::config::key_variables::CLIENT_KEY;
 use crate::config::layer::Env;
 use crate::config::settings::CLIENT_TIMEOUT;
 use crate::config::{CommandConfig, KeySource, Task};
@@ -112,14 +112,18 @@ pub(crate) fn complete(
             .mistakes
             .push("--filename: the name is missing".to_owned());
     }
-    check.add("key-file", config.key_file.iter().cloned().collect(), env);
+    check.add(
+        CLIENT_KEY.file,
+        config.key_file.iter().cloned().collect(),
+        env,
+    );
     if link.key.is_some() && config.key_file.is_some() {
         let mistake = "the link has a key: leave --key-file out";
         check.mistakes.push(mistake.to_owned());
     }
     let key = match link.key.clone() {
         Some(key) => KeySource::Environment(key),
-        None => check.secret(&SHARED_KEY, env),
+        None => check.secret(&CLIENT_KEY, env),
     };
     if let Some(Err(wrong)) = config.fingerprint.as_deref().map(parse_fingerprint) {
         check.mistakes.push(format!("--fingerprint: {wrong}"));

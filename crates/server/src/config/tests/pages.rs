@@ -78,7 +78,8 @@ fn page() -> String {
 
 /// The details of a setting as sentences.
 fn details(setting: &Setting) -> Vec<String> {
-    let details = setting.details().into_iter();
+    let former = setting.former_key.map(|key| format!("former name: {key}"));
+    let details = setting.details().into_iter().chain(former);
     let capital = |text: String| text[..1].to_uppercase() + &text[1..];
     details.map(capital).collect()
 }

@@ -7,7 +7,7 @@ fn warns_where_others_can_connect() {
     let reach = "other machines can connect, but do not trust the certificate, which is for this machine; \
         give --tls-cert and --tls-key, or --tls-self-signed NAME";
     let open = "other machines can connect, and join every channel without a shared key; \
-        set MLES_KEY or give --key-file";
+        set MLES_KEY or give --shared-key-file";
     let warnings = |args, env: &[(&str, &str)]| load(args, env).unwrap().warnings();
     assert_eq!(
         warnings("--listen 0.0.0.0 --listen ::1", &[]),
@@ -33,7 +33,7 @@ fn warns_where_others_can_connect() {
     assert_eq!(warnings(certificate, &[]), [format!("[::]:443: {open}")]);
     for (args, env) in [
         (certificate, &[("MLES_KEY", "s")][..]),
-        ("--tls-cert c --tls-key k --key-file f", &[]),
+        ("--tls-cert c --tls-key k --shared-key-file f", &[]),
         ("--tls-cert c --tls-key k --listen 127.0.0.1", &[]),
     ] {
         assert_eq!(warnings(args, env), Vec::<String>::new(), "{args}");

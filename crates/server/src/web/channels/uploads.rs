@@ -213,7 +213,7 @@ fn read_piece(body: &mut dyn Read, bytes: &mut Vec<u8>, most: u64) -> Result<boo
     }
 }
 
-/// Bytes of a body that need no place in the budget: `--filelimit` bounds the number of connections.
+/// Bytes of a body that need no place in the budget: `--max-pending-connections` bounds the number of connections.
 const SMALL: u64 = SMALL_MESSAGE as u64;
 
 /// The archive's backlog has room for four bodies of this size.

@@ -82,6 +82,7 @@ fn a_restored_main_server_has_everything_and_keeps_its_replica(binary: &Binary) 
     let (spare, _replica) = main.add_replica("spare");
     main.output("revoke bob");
     main.wait_until_protected();
+    spare.wait_until_confirmed();
     let identity = |server: &Server| (fingerprint(server), server.get("/push-key").body);
     let before = identity(&server);
 
@@ -263,7 +264,7 @@ fn an_older_or_empty_main_server_does_not_overwrite_the_copy(binary: &Binary) {
     spare
         .accept(main.output("replica add spare"))
         .assert_code(0);
-    let _replica = spare.start_on(0);
+    let replica = spare.start_on(0);
     main.wait_for_copy("spare", "conflict");
     main.wait_for_message("holiday");
     assert!(knows_bob());
@@ -271,11 +272,14 @@ fn an_older_or_empty_main_server_does_not_overwrite_the_copy(binary: &Binary) {
     main.wait_for_copy("spare", "current");
     assert!(!knows_bob());
 
-    // The data directory is wiped while the server runs.
+    // The data directory is wiped while the server runs. No poll may see only half of that.
+    drop(replica);
+    main.wait_for_copy("spare", "current");
     let certificate = main.read("local.pem");
     for name in ["replica-receipts.json", "local.pem"] {
         fs::remove_file(main.path(name)).unwrap();
     }
+    let _replica = spare.start_on(0);
     main.wait_for_copy("spare", "conflict");
     assert!(spare.read("history.db-main-copy").contains(&certificate));
 }

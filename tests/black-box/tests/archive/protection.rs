@@ -66,6 +66,9 @@ fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
         Tool::start(binary, &["replica", "remove", &name], &variables).wait()
     };
     assert!(mentions(&remove(&main), "still connected"));
+    until("the replica is remembered", || {
+        is_on_disk(&site.folder.path().join("history.db-replicas.json"), &name)
+    });
 
     main.stop().assert_code(0);
     spare.problem(&replica, "replica_away");
@@ -91,7 +94,13 @@ fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
     site.problem(&main, "replica_away");
     assert!(mentions(&remove(&main), "Removed"));
     main.stop().assert_code(0);
-    assert_eq!(copies(&site, &start()), serde_json::json!([]));
+    let main = start();
+    wait_until(
+        "the archive's figures",
+        || copies(&site, &main),
+        Value::is_array,
+    );
+    assert_eq!(copies(&site, &main), serde_json::json!([]));
 }
 
 fn both_servers_name_what_the_replica_lacks(pair: &Pair) {
@@ -190,7 +199,12 @@ fn the_stored_list_of_replicas_survives_a_restore(binary: &Binary) {
     let file = machine.path("history.db-replicas.json");
     let status = || {
         let server = machine.start("");
-        let status: Value = serde_json::from_str(&machine.run("status --json").stdout[0]).unwrap();
+        let read =
+            || serde_json::from_str::<Value>(&machine.run("status --json").stdout[0]).unwrap();
+        wait_until("the archive's figures", read, |status| {
+            status["archive"].is_object()
+        });
+        let status = read();
         server.stop().assert_code(0);
         status
     };

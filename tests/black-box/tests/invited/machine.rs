@@ -150,6 +150,16 @@ impl Machine {
         });
     }
 
+    /// Waits until this replica knows how far its copy is complete. It learns that later than its main server.
+    #[track_caller]
+    pub(crate) fn wait_until_confirmed(&self) {
+        wait_until(
+            "a confirmation",
+            || self.status(),
+            |status| status["archive"]["copies"][0]["here"]["until"].is_string(),
+        );
+    }
+
     /// Waits until the history file contains a text of the channel `family`.
     #[track_caller]
     pub(crate) fn wait_for_message(&self, text: &str) {

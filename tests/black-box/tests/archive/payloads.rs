@@ -126,7 +126,7 @@ fn an_older_file_gets_its_checksum(binary: &Binary) {
     let database = rusqlite::Connection::open(&site.file).unwrap();
     until("the checksum is stored", || {
         let select = database.prepare("SELECT 1 FROM archived WHERE file_checksum NOT NULL");
-        select.unwrap().exists([]).unwrap()
+        select.is_ok_and(|mut select| select.exists([]).unwrap())
     });
     server.stop();
 

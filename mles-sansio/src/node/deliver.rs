@@ -76,7 +76,7 @@ impl Node {
         if let Some(record) = accepted.record {
             let (cx, links) = (&mut self.cx, &mut self.peering.links);
             let link = sender.link();
-            links.send(cx, group, &record, link, &accepted.dropped); // S1.2
+            links.mark_ready(cx, group, &record, link, &accepted.dropped); // S1.2
             self.bridges.send(cx, group, &record, sender.bridge());
             self.subscribers.accept(cx, group, &record, link.is_some());
             self.send_to_observers(group, &record, accepted.stamp, accepted.readers);

@@ -166,7 +166,7 @@ impl Node {
         }
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);
-            links.send(cx, group, &entry, None, &dropped); // S1.3
+            links.mark_ready(cx, group, &entry, None, &dropped); // S1.3
         }
         message_ts
             .into_iter()

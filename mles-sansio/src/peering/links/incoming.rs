@@ -86,9 +86,9 @@ impl Links {
         Ok(Some((group, accepted)))
     }
 
-    /// Queues an accepted message on all links on which its channel is joined, except the one that
-    /// it came from.
-    pub(crate) fn send(
+    /// Marks the channel of an accepted message as ready on each of its links, except the link that
+    /// the message came from. Each link's next batch takes the message from the history.
+    pub(crate) fn mark_ready(
         &mut self,
         cx: &mut Context,
         group: GroupId,

@@ -20,6 +20,8 @@ const BATCH_BYTES: usize = 256 * 1024;
 /// Limit on the channels that are checked for a batch. Most have nothing to send.
 const BATCH_CHANNELS: usize = 1024;
 
+pub(super) const EXISTS: &str = "a link and its channel exist while their frames are written";
+
 impl Links {
     pub(crate) fn arm_recheck(&mut self, cx: &mut Context) {
         let first = self.rechecks.first();
@@ -112,21 +114,28 @@ impl Links {
         scan.is_some()
     }
 
-    /// Adds the join of a channel, or the replies to joins. `None` if no messages may follow yet.
+    /// Adds the join of a channel, or the replies to joins.
     fn write_joins(
         &mut self,
         cx: &mut Context,
         (conn, group): (ConnId, GroupId),
         batch: &mut Batch,
-    ) -> Option<()> {
-        let is_upper_end = match self.channel_mut(conn, group)?.state {
-            SyncState::AwaitJoinReply | SyncState::Refused { .. } => return None,
-            SyncState::Joined { .. } | SyncState::Serving { owed: 0, .. } => return Some(()),
-            SyncState::JoinPending => false,
-            SyncState::Serving { .. } => true,
+    ) -> Messages {
+        let is_upper_end = match self.channel_mut(conn, group).map(|sync| &sync.state) {
+            Some(SyncState::JoinPending) => false,
+            Some(SyncState::Serving { owed: 1.., .. }) => true,
+            Some(SyncState::Serving { .. } | SyncState::Joined { .. }) => {
+                return Messages::MayFollow;
+            }
+            Some(SyncState::AwaitJoinReply | SyncState::Refused { .. }) | None => {
+                return Messages::MustWait;
+            }
         };
-        let start = self.prepare_start(cx, (conn, group), is_upper_end).ok()?;
-        let (link, channel) = (self.by_conn.get_mut(&conn)?, cx.channels.get(group)?);
+        let Ok(start) = self.prepare_start(cx, (conn, group), is_upper_end) else {
+            return Messages::MustWait; // The join needs an answer from the archive.
+        };
+        let link = self.by_conn.get_mut(&conn).expect(EXISTS);
+        let channel = cx.channels.get(group).expect(EXISTS);
         let join = LinkFrame::Join {
             uid: cx.node_id,
             channel: channel.name.clone(),
@@ -136,39 +145,37 @@ impl Links {
             start,
             ..ExtensionFields::default()
         });
-        let state = &mut link.channels.get_mut(&group)?.state;
+        let state = &mut link.channels.get_mut(&group).expect(EXISTS).state;
         let SyncState::Serving { owed, .. } = state else {
             *state = SyncState::AwaitJoinReply;
             batch.put(join);
-            return None;
+            return Messages::MustWait;
         };
         while *owed > 0 {
             if batch.is_full() {
                 link.queue_channel(group);
-                return None;
+                return Messages::MustWait;
             }
             *owed -= 1;
             batch.put(join.clone());
         }
-        Some(())
+        Messages::MayFollow
     }
 
     /// Adds the frames of one channel: joins, the messages that the other end lacks, and then `done` or a leave.
-    fn write_channel(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        group: GroupId,
-        batch: &mut Batch,
-    ) -> Option<()> {
-        self.write_joins(cx, (conn, group), batch)?;
-        self.write_archived(cx, (conn, group), batch)?;
-        let link = self.by_conn.get_mut(&conn)?;
-        let rest = link.write_messages(cx, group, batch)?;
+    fn write_channel(&mut self, cx: &mut Context, conn: ConnId, group: GroupId, batch: &mut Batch) {
+        if self.write_joins(cx, (conn, group), batch) == Messages::MustWait {
+            return;
+        }
+        if self.write_archived(cx, (conn, group), batch) == Messages::MustWait {
+            return;
+        }
+        let link = self.by_conn.get_mut(&conn).expect(EXISTS);
+        let rest = link.write_messages(cx, group, batch);
         // C1.7: pending messages precede a leave.
         if rest == Rest::NextBatch {
             link.queue_channel(group);
-            return None;
+            return;
         }
         if rest == Rest::AheadOfClock {
             if cx.wall_clock.trusted_in(cx.now) == 0 {
@@ -178,10 +185,10 @@ impl Links {
             self.rechecks.add(later, Recheck::Channel(group));
         }
         let uid = cx.node_id;
-        match link.channels.get(&group)?.state {
-            SyncState::Serving { done: false, .. } => self.write_done(cx, conn, group, batch)?,
+        match link.channels.get(&group).expect(EXISTS).state {
+            SyncState::Serving { done: false, .. } => self.write_done(cx, conn, group, batch),
             SyncState::Joined { leaving: true, .. } if rest == Rest::Nothing => {
-                let channel = cx.channels.get(group)?.name.clone();
+                let channel = cx.channels.get(group).expect(EXISTS).name.clone();
                 batch.put(LinkFrame::Leave { uid, channel }.compose()); // C1.7
                 self.leave_link(cx, conn, group);
             }
@@ -191,40 +198,33 @@ impl Links {
             | SyncState::AwaitJoinReply
             | SyncState::Refused { .. } => {}
         }
-        Some(())
     }
 
     /// Tells the lower end that it has everything, as soon as this node can know that.
-    fn write_done(
-        &mut self,
-        cx: &Context,
-        conn: ConnId,
-        group: GroupId,
-        batch: &mut Batch,
-    ) -> Option<()> {
+    fn write_done(&mut self, cx: &Context, conn: ConnId, group: GroupId, batch: &mut Batch) {
         let synchronised = self.is_synced(group);
-        let SyncState::Serving { done, due, .. } = &mut self.channel_mut(conn, group)?.state else {
-            return None;
+        let sync = self.channel_mut(conn, group).expect(EXISTS);
+        let SyncState::Serving { done, due, .. } = &mut sync.state else {
+            return;
         };
         // S3.2: after this node's own upstream, or at the deadline.
         if synchronised || *due <= cx.now.mono {
             *done = true; // S3.1, S3.2
             let uid = cx.node_id;
-            let channel = cx.channels.get(group)?.name.clone();
+            let channel = cx.channels.get(group).expect(EXISTS).name.clone();
             batch.put(LinkFrame::Done { uid, channel }.compose());
         }
-        Some(())
     }
 
     /// The clock is trusted, so the dates that are ahead of it are wrong.
-    fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) -> Option<()> {
-        let correction = cx.channels.get(group)?.date_correction(cx.now);
+    fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) {
+        let channel = cx.channels.get(group).expect(EXISTS);
+        let correction = channel.date_correction(cx.now);
         self.correct_dates(cx, group, &correction); // S2.5
         cx.trust_clock(); // V8.4
         if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {
             cx.out.emit(Output::CorrectDates(correction));
         }
-        Some(())
     }
 
     /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
@@ -240,6 +240,14 @@ impl Links {
     }
 }
 
+/// Whether a channel's messages may follow the frames that are already in the batch.
+#[derive(Clone, Copy, PartialEq)]
+#[must_use]
+pub(crate) enum Messages {
+    MayFollow,
+    MustWait,
+}
+
 /// What is left to send of a channel.
 #[derive(Clone, Copy, PartialEq)]
 enum Rest {
@@ -253,14 +261,9 @@ impl Link {
     /// Adds the messages of a channel that the other end lacks, oldest first (S1.5). They fill at most half of the batch, so
     /// that other channels get their share.
     #[inline]
-    fn write_messages(
-        &mut self,
-        cx: &mut Context,
-        group: GroupId,
-        batch: &mut Batch,
-    ) -> Option<Rest> {
-        let sync = self.channels.get_mut(&group)?;
-        let channel = cx.channels.get(group)?;
+    fn write_messages(&mut self, cx: &mut Context, group: GroupId, batch: &mut Batch) -> Rest {
+        let sync = self.channels.get_mut(&group).expect(EXISTS);
+        let channel = cx.channels.get(group).expect(EXISTS);
         let reports_losses = self.deletions.is_some();
         let losses = sync.take_losses();
         if reports_losses {
@@ -297,7 +300,7 @@ impl Link {
         }
         self.retained_bytes = self.retained_bytes - before + sync.retained();
         sync.trim_peer_versions(&channel.versions, &channel.history, cx.node_id);
-        Some(rest)
+        rest
     }
 }
 

@@ -17,7 +17,7 @@ use crate::history::{Archived, Fetch, FetchId, Fetched, Output, Progress, Purpos
 use crate::peering::links::Links;
 use crate::peering::links::channel_sync::{ChannelSync, Source};
 use crate::peering::links::link::Link;
-use crate::peering::links::outgoing::Batch;
+use crate::peering::links::outgoing::{Batch, EXISTS, Messages};
 use crate::wire::header::announces;
 
 /// Time for the archive to make progress.
@@ -73,15 +73,14 @@ impl CatchUps {
 const LEFT: GroupId = GroupId::SILENCE;
 
 impl Links {
-    /// Adds the archived messages of a channel, if it is its turn. `None` while the channel has to
-    /// wait for the archive.
+    /// Adds the archived messages of a channel, if it is its turn.
     pub(crate) fn write_archived(
         &mut self,
         cx: &mut Context,
         (conn, group): (ConnId, GroupId),
         batch: &mut Batch,
-    ) -> Option<()> {
-        let link = self.by_conn.get_mut(&conn)?;
+    ) -> Messages {
+        let link = self.by_conn.get_mut(&conn).expect(EXISTS);
         let turn = link
             .catch_ups
             .turn
@@ -92,13 +91,14 @@ impl Links {
             .flat_map(|answer| &answer.messages);
         if messages.any(|message| link.outgoing_parts.delays(&message.record)) {
             link.await_transfer(cx, conn, group);
-            return None;
+            return Messages::MustWait;
         }
         let is_answered = |turn: &mut Turn| turn.group == group && turn.answer.is_some();
         if let Some(turn) = link.catch_ups.turn.take_if(is_answered) {
             link.finish_turn(cx, turn, batch);
         }
-        let (sync, channel) = (link.channels.get_mut(&group)?, cx.channels.get(group)?);
+        let sync = link.channels.get_mut(&group).expect(EXISTS);
+        let channel = cx.channels.get(group).expect(EXISTS);
         match sync.source {
             Source::Window if channel.archive.survey.is_done() && sync.has_loss_after_start() => {
                 sync.source = Source::Archive; // V5.7
@@ -109,7 +109,11 @@ impl Links {
         }
         let is_caught_up = sync.source == Source::Window;
         link.start_turn(cx, conn);
-        is_caught_up.then_some(())
+        if is_caught_up {
+            Messages::MayFollow
+        } else {
+            Messages::MustWait
+        }
     }
 
     /// Keeps an answer until the link can take it. An answer that comes too late is ignored.

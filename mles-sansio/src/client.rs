@@ -174,6 +174,7 @@ pub use input::{ClientInput, ClientOptions, ServerFeatures};
 pub use output::{ClientOutput, ClientOutputs};
 pub use position::{Advance, Position};
 pub(crate) use queue::cost;
+#[doc(hidden)]
 pub use released::{ClientAction, ClientActions};
 
 use entries::Entries;

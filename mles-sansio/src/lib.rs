@@ -312,11 +312,14 @@ pub mod silence;
 mod wire;
 
 pub use api::limits::BATCH;
+// Hide the export, not the type: rustdoc lists no auto traits for a hidden type, and the check of the API needs them.
+#[doc(hidden)]
+pub use api::{Action, Actions};
 pub use api::{
-    Action, Actions, BridgeId, BridgeTrouble, CloseReason, Closing, Config, ConnId, DialFault,
-    DialId, Ending, Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Groups, Input, Instant,
-    Key, Kind, LagCause, Name, NodeId, Nonces, Notice, Now, Output, Outputs, Parting, PeerId,
-    Record, Role, Seed, Sent, Source, Stats, Timer, Trouble, Violation,
+    BridgeId, BridgeTrouble, CloseReason, Closing, Config, ConnId, DialFault, DialId, Ending,
+    Entry, EntryId, Event, Fault, Frame, Frames, GroupId, Groups, Input, Instant, Key, Kind,
+    LagCause, Name, NodeId, Nonces, Notice, Now, Output, Outputs, Parting, PeerId, Record, Role,
+    Seed, Sent, Source, Stats, Timer, Trouble, Violation,
 };
 pub use channel::DateCorrection;
 pub use node::Node;

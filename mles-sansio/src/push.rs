@@ -19,6 +19,8 @@ mod services;
 mod slots;
 mod subscribers;
 
+#[doc(hidden)]
+pub use api::Effect;
 pub use api::{Cause, Input, Output, Stored};
 pub use services::Services;
 pub(crate) use subscribers::Subscribers;
@@ -100,18 +102,4 @@ pub struct Notification {
     /// For an alarm, a number below [`ALARM_SLOTS`]. Only a later notification with the same value
     /// may replace this one (N2.7).
     pub alarm_slot: Option<u8>,
-}
-
-/// An item of [`Node::push_effects`](crate::Node::push_effects). New programs use [`Output`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Effect {
-    /// Store this subscription, in place of one with the same endpoint and channel. A notification
-    /// that still waits for it is obsolete.
-    Subscribed(Arc<Subscription>),
-    /// Delete this subscription, and a notification that still waits for it.
-    Unsubscribed(Arc<Subscription>),
-    /// Send this notification.
-    Notify(Notification),
-    /// A client named an endpoint that [`Services`] does not allow.
-    UnknownService,
 }

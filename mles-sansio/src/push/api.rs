@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Effect, Notification, Services, Subscription};
+use super::{Notification, Services, Subscription};
 use crate::Arc;
 use crate::api::Name;
 
@@ -134,4 +134,18 @@ impl Output {
             Self::Renewed(_) | Self::Expiring(_) => return None,
         })
     }
+}
+
+/// An item of [`Node::push_effects`](crate::Node::push_effects). New programs use [`Output`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Store this subscription, in place of one with the same endpoint and channel. A notification
+    /// that still waits for it is obsolete.
+    Subscribed(Arc<Subscription>),
+    /// Delete this subscription, and a notification that still waits for it.
+    Unsubscribed(Arc<Subscription>),
+    /// Send this notification.
+    Notify(Notification),
+    /// A client named an endpoint that [`Services`] does not allow.
+    UnknownService,
 }

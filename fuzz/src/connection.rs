@@ -15,7 +15,7 @@ use mles_connection::http::{Availability, Head, Refusal};
 use mles_connection::outbound::SessionLimits;
 use mles_connection::pending::{AcceptConfig, Pending, Policy, Progress};
 use mles_connection::transport::Socket;
-use mles_sansio::{Action, Closing, Event, Source};
+use mles_sansio::{Closing, Event, Output, Source};
 use mles_server::tls::{CertificateResolver, server_config};
 
 use crate::node::List;
@@ -201,11 +201,11 @@ fn play(from_proxy: bool, pieces: &[&[u8]], room: usize) -> (Vec<u8>, Vec<Event>
                 for event in batch.events.drain(..) {
                     match event {
                         Event::Frame { .. } => {
-                            connections.execute(Action::Resume { conn, link: false });
+                            connections.execute_output(Output::Resume { conn, link: false });
                         }
                         Event::Closed { .. } | Event::Faulted { .. } => {
-                            let why = Closing::Answer;
-                            connections.execute(Action::Close { conn, why });
+                            let why = Closing::Answer.into();
+                            connections.execute_output(Output::Close { conn, why });
                         }
                         _ => continue,
                     }

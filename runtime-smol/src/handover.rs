@@ -1,8 +1,8 @@
-//! Queues between the node's thread and another I/O thread: events in one direction, actions in the other. Both travel
+//! Queues between the node's thread and another I/O thread: events in one direction, outputs in the other. Both travel
 //! in batches, so a broadcast is passed once to each thread, however many members it has there.
 //!
 //! Only one batch of events is in flight. Until it is answered, the thread collects events, and finally stops reading.
-//! The node takes no events while a thread has too many unprocessed actions. So both queues are bounded, and there is
+//! The node takes no events while a thread has too many unprocessed outputs. So both queues are bounded, and there is
 //! no deadlock, because both sides always process their input.
 
 use std::sync::Mutex;
@@ -10,9 +10,7 @@ use std::task::Waker;
 
 use mles_common::io::thread::lock;
 use mles_connection::batch::{EVENT_COST, READ_BUDGET};
-use mles_connection::connections::Command;
-use mles_connection::instruction::Instruction;
-use mles_sansio::{Action, Event};
+use mles_sansio::{Event, Output};
 
 /// The queues between two threads. `A` is a new connection.
 pub struct Handover<A>(Mutex<Shared<A>>);
@@ -21,7 +19,7 @@ struct Shared<A> {
     /// The batch for the node.
     events: Vec<Event>,
     input: ThreadInput<A>,
-    /// The cost of the queued actions.
+    /// The cost of the queued outputs.
     cost: usize,
     /// Number of connections of the thread, as last reported.
     connections: usize,
@@ -31,8 +29,8 @@ struct Shared<A> {
 
 /// Input of the thread.
 pub(crate) struct ThreadInput<A> {
-    pub(crate) actions: Vec<Instruction>,
-    /// The last batch of events is handled, and all its actions are queued.
+    pub(crate) outputs: Vec<Output>,
+    /// The last batch of events is handled, and all its outputs are queued.
     pub(crate) batch_handled: bool,
     /// New connections.
     pub(crate) arrivals: Vec<A>,
@@ -43,7 +41,7 @@ pub(crate) struct ThreadInput<A> {
 impl<A> Default for ThreadInput<A> {
     fn default() -> Self {
         Self {
-            actions: Vec::new(),
+            outputs: Vec::new(),
             batch_handled: false,
             arrivals: Vec::new(),
             evicted: Vec::new(),
@@ -96,7 +94,7 @@ impl<A> Handover<A> {
 
 /// Methods for the node.
 impl<A> Handover<A> {
-    /// Whether the thread has too many unprocessed actions. The waker is called when that changes.
+    /// Whether the thread has too many unprocessed outputs. The waker is called when that changes.
     pub(crate) fn is_overloaded(&self, waker: &Waker) -> bool {
         let mut shared = lock(&self.0);
         shared.node.clone_from(waker);
@@ -108,18 +106,18 @@ impl<A> Handover<A> {
         std::mem::swap(events, &mut lock(&self.0).events);
     }
 
-    /// Queues actions. `batch_handled` completes the thread's batch of events.
-    pub(crate) fn put_actions(&self, actions: &mut Vec<Instruction>, batch_handled: bool) {
-        if actions.is_empty() && !batch_handled {
+    /// Queues outputs. `batch_handled` completes the thread's batch of events.
+    pub(crate) fn put_outputs(&self, outputs: &mut Vec<Output>, batch_handled: bool) {
+        if outputs.is_empty() && !batch_handled {
             return;
         }
-        let cost: usize = actions.iter().map(cost).sum();
+        let cost: usize = outputs.iter().map(cost).sum();
         let mut shared = lock(&self.0);
         shared.cost += cost;
-        if shared.input.actions.is_empty() {
-            std::mem::swap(actions, &mut shared.input.actions);
+        if shared.input.outputs.is_empty() {
+            std::mem::swap(outputs, &mut shared.input.outputs);
         } else {
-            shared.input.actions.append(actions);
+            shared.input.outputs.append(outputs);
         }
         shared.input.batch_handled |= batch_handled;
         shared.thread.wake_by_ref();
@@ -146,12 +144,9 @@ impl<A> Handover<A> {
     }
 }
 
-/// The cost of an action in bytes. Replays are references to the history.
-fn cost(instruction: &Instruction) -> usize {
-    let Instruction::Command(Command::Action(
-        Action::Send { frames, .. } | Action::Broadcast { frames, .. },
-    )) = instruction
-    else {
+/// The cost of an output in bytes. Replays are references to the history.
+fn cost(output: &Output) -> usize {
+    let (Output::Send { frames, .. } | Output::Broadcast { frames, .. }) = output else {
         return EVENT_COST;
     };
     let bytes: usize = frames.iter().map(|frame| frame.payload.len()).sum();
@@ -187,15 +182,12 @@ mod tests {
         }
     }
 
-    fn broadcast(length: usize) -> Vec<Instruction> {
-        vec![
-            Action::Broadcast {
-                group: GroupId(1),
-                except: None,
-                frames: Frames::One(Frame::binary(vec![0; length])),
-            }
-            .into(),
-        ]
+    fn broadcast(length: usize) -> Vec<Output> {
+        vec![Output::Broadcast {
+            group: GroupId(1),
+            except: None,
+            frames: Frames::One(Frame::binary(vec![0; length])),
+        }]
     }
 
     #[test]
@@ -205,18 +197,18 @@ mod tests {
         assert!(!handover.is_overloaded(&node.waker()));
         let mut input = ThreadInput::default();
         handover.take_input(&mut input, &thread.waker());
-        handover.put_actions(&mut broadcast(READ_BUDGET), false);
+        handover.put_outputs(&mut broadcast(READ_BUDGET), false);
         assert_eq!(thread.take(), 1);
         assert!(handover.is_overloaded(&node.waker()));
-        // Actions of a batch in progress are still accepted.
-        handover.put_actions(&mut broadcast(1), true);
+        // Outputs of a batch in progress are still accepted.
+        handover.put_outputs(&mut broadcast(1), true);
         handover.take_input(&mut input, &thread.waker());
-        assert_eq!((input.actions.len(), input.batch_handled), (2, true));
+        assert_eq!((input.outputs.len(), input.batch_handled), (2, true));
         assert_eq!(node.take(), 1, "it is told that the thread has caught up");
         assert!(!handover.is_overloaded(&node.waker()));
         let mut input = ThreadInput::default();
         handover.take_input(&mut input, &thread.waker());
-        assert!(input.actions.is_empty() && !input.batch_handled);
+        assert!(input.outputs.is_empty() && !input.batch_handled);
         assert_eq!(node.take(), 0);
     }
 

@@ -9,10 +9,7 @@ use std::time::Instant;
 
 use mles_common::io::clock::Clock;
 use mles_connection::batch::Batch;
-use mles_connection::connections::Command;
-use mles_connection::groups::thread;
-use mles_connection::instruction::Instruction;
-use mles_sansio::Event;
+use mles_sansio::{Event, Output};
 use mles_server::{Arrival, Driver, Inbox};
 
 use crate::handover::{Handover, ThreadInput};
@@ -62,12 +59,12 @@ pub(crate) async fn run_node<S: TaskSocket, A>(
             inbox.take(&mut messages);
             let has_messages = !messages.is_empty();
             for message in messages.drain(..) {
-                let execute = |command| threads.execute(command);
-                if let Some(arrival) = driver.receive(clock.now(), message, execute) {
+                let execute = |output| threads.execute(output);
+                if let Some(arrival) = driver.handle_message(clock.now(), message, execute) {
                     open(*arrival);
                 }
             }
-            // Actions of this iteration must be written before timers that became due in it (J3.5).
+            // Outputs of this iteration must be written before timers that became due in it (J3.5).
             if driver.next_timeout().is_some_and(|at| at < begin) {
                 events.push(Event::Timeout);
                 any |= threads.handle(driver, clock, &mut events);
@@ -105,8 +102,8 @@ struct Threads<'a, S, A> {
     io: &'a Tasks<S>,
     handovers: &'a [Arc<Handover<A>>],
     routes: Routes,
-    /// For each other thread: its actions of this iteration, and whether a batch of its events was handled.
-    out: Vec<(Vec<Instruction>, bool)>,
+    /// For each other thread: its outputs of this iteration, and whether a batch of its events was handled.
+    out: Vec<(Vec<Output>, bool)>,
 }
 
 impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
@@ -129,34 +126,28 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
             if !self.handovers.is_empty() {
                 self.routes.hear(&event);
             }
-            driver.handle(now, event, |command| self.execute(command));
+            driver.handle_event(now, event, |output| self.execute(output));
         }
         true
     }
 
-    /// Executes an instruction, or queues it for the thread that has its sessions.
-    fn execute(&mut self, instruction: impl Into<Instruction>) {
-        let instruction = instruction.into();
-        // Borrowed for each instruction: a side effect may report an event.
-        let own = |instruction: Instruction| self.io.connections().apply(instruction);
+    /// Executes an output, or queues it for the thread that has its sessions.
+    fn execute(&mut self, output: Output) {
+        // Borrowed for each output: a side effect may report an event.
+        let own = |output| self.io.connections().execute_output(output);
         if self.handovers.is_empty() {
-            return own(instruction);
+            return own(output);
         }
-        let mut to = |thread, instruction| match thread {
-            0 => own(instruction),
-            _ => self.out[thread - 1].0.push(instruction),
-        };
-        if let Some(conn) = instruction.session() {
-            to(thread(conn), instruction);
-        } else if let Instruction::Command(Command::Action(action)) = instruction {
-            self.routes.send(action, |thread, it| to(thread, it.into()));
-        }
+        self.routes.send(output, |thread, output| match thread {
+            0 => own(output),
+            _ => self.out[thread - 1].0.push(output),
+        });
     }
 
-    /// Passes the actions of this iteration to the other threads.
+    /// Passes the outputs of this iteration to the other threads.
     fn hand_over(&mut self) {
-        for (other, (actions, batch_handled)) in self.handovers.iter().zip(&mut self.out) {
-            other.put_actions(actions, std::mem::take(batch_handled));
+        for (other, (outputs, batch_handled)) in self.handovers.iter().zip(&mut self.out) {
+            other.put_outputs(outputs, std::mem::take(batch_handled));
         }
     }
 }
@@ -179,10 +170,10 @@ pub(crate) async fn run_io_thread<S: TaskSocket, A>(
             input.arrivals.drain(..).for_each(&mut spawn_connection);
             input.evicted.drain(..).for_each(&mut evict);
             let batch_handled = std::mem::take(&mut input.batch_handled);
-            let mut any = !input.actions.is_empty() || batch_handled;
+            let mut any = !input.outputs.is_empty() || batch_handled;
             let mut own = io.connections();
-            for action in input.actions.drain(..) {
-                own.apply(action);
+            for output in input.outputs.drain(..) {
+                own.execute_output(output);
             }
             if batch_handled {
                 own.finish_batch(&mut batch);

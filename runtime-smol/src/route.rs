@@ -1,9 +1,10 @@
-//! Routes actions to I/O threads. A broadcast goes to every thread with members of the group.
+//! Routes outputs to I/O threads. A broadcast goes to every thread with members of the group.
 
 use std::collections::HashMap;
 
 use mles_connection::groups::thread;
-use mles_sansio::{Action, ConnId, Ending, Event, GroupId};
+use mles_sansio::access::Decision;
+use mles_sansio::{ConnId, Ending, Event, GroupId, Output, control, history};
 
 /// Finds the threads of connections and groups.
 pub(crate) struct Routes {
@@ -22,7 +23,7 @@ impl Routes {
         }
     }
 
-    /// Removes a lost connection, for which there is no action.
+    /// Removes a lost connection, for which there is no output.
     pub(crate) fn hear(&mut self, event: &Event) {
         if let Event::Closed {
             conn,
@@ -33,10 +34,10 @@ impl Routes {
         }
     }
 
-    /// Passes an action to its threads, in order.
-    pub(crate) fn send(&mut self, action: Action, mut to: impl FnMut(usize, Action)) {
-        let conn = match action {
-            Action::Broadcast { group, .. } => {
+    /// Passes an output to its threads, in order.
+    pub(crate) fn send(&mut self, output: Output, mut to: impl FnMut(usize, Output)) {
+        let conn = match output {
+            Output::Broadcast { group, .. } => {
                 let counts = self.groups.get(&group).map_or(&[][..], |counts| counts);
                 let mut threads = (0..).zip(counts).filter(|(_, count)| **count > 0);
                 let Some((mut thread, _)) = threads.next() else {
@@ -44,29 +45,31 @@ impl Routes {
                 };
                 // The last thread gets the original, which saves a copy.
                 for (next, _) in threads {
-                    to(std::mem::replace(&mut thread, next), action.clone());
+                    to(std::mem::replace(&mut thread, next), output.clone());
                 }
-                return to(thread, action);
+                return to(thread, output);
             }
-            Action::Join { conn, group } => {
+            Output::Join { conn, group } => {
                 self.join(conn, group);
                 conn
             }
-            Action::Leave { conn, .. } | Action::Close { conn, .. } => {
+            Output::Leave { conn, .. } | Output::Close { conn, .. } => {
                 self.leave(conn);
                 conn
             }
-            Action::Send { conn, .. }
-            | Action::Replay { conn, .. }
-            | Action::Resume { conn, .. }
-            | Action::Ping { conn }
-            | Action::Discard { conn } => conn,
-            Action::StoreHistory { .. }
-            | Action::Dial { .. }
-            | Action::DialBridge { .. }
-            | Action::Notice(_) => return,
+            Output::Send { conn, .. }
+            | Output::Replay { conn, .. }
+            | Output::Resume { conn, .. }
+            | Output::Ping { conn }
+            | Output::Discard { conn }
+            | Output::Decision(Decision { conn, .. })
+            | Output::History(history::Output::Pause(conn) | history::Output::Unpause(conn))
+            | Output::Control(control::Output::Pace(conn, _)) => conn,
+            Output::Store { .. } | Output::Dial { .. } | Output::Notice(_) | _ => {
+                return debug_assert!(false, "this output concerns no session");
+            }
         };
-        to(thread(conn), action);
+        to(thread(conn), output);
     }
 
     fn join(&mut self, conn: ConnId, group: GroupId) {
@@ -100,7 +103,7 @@ mod tests {
     /// The threads that get a broadcast.
     fn reached(routes: &mut Routes) -> Vec<usize> {
         let mut reached = Vec::new();
-        let broadcast = Action::Broadcast {
+        let broadcast = Output::Broadcast {
             group: GROUP,
             except: None,
             frames: Frames::One(Frame::text("hello")),
@@ -115,20 +118,20 @@ mod tests {
         assert_eq!(reached(&mut routes), [0; 0]);
         let conns = [(1, 0), (1, 2), (2, 2)].map(|(slot, thread)| conn_id(1, thread, slot));
         for conn in conns {
-            let join = Action::Join { conn, group: GROUP };
+            let join = Output::Join { conn, group: GROUP };
             routes.send(join, |to, _| assert_eq!(to, thread(conn)));
         }
         assert_eq!(reached(&mut routes), [0, 2]);
         let (conn, group) = (conns[0], GROUP);
-        routes.send(Action::Leave { conn, group }, |to, _| assert_eq!(to, 0));
+        routes.send(Output::Leave { conn, group }, |to, _| assert_eq!(to, 0));
         // A lagging session leaves twice if it is closed.
-        routes.send(Action::Leave { conn, group }, |_, _| {});
+        routes.send(Output::Leave { conn, group }, |_, _| {});
         assert_eq!(reached(&mut routes), [2]);
         let (conn, how) = (conns[1], Ending::Lost);
         routes.hear(&Event::Closed { conn, how });
         assert_eq!(reached(&mut routes), [2]);
-        let (conn, why) = (conns[2], mles_sansio::Closing::Answer);
-        routes.send(Action::Close { conn, why }, |to, _| assert_eq!(to, 2));
+        let (conn, why) = (conns[2], mles_sansio::Closing::Answer.into());
+        routes.send(Output::Close { conn, why }, |to, _| assert_eq!(to, 2));
         assert_eq!(reached(&mut routes), [0; 0]);
         assert!(routes.groups.is_empty() && routes.members.is_empty());
     }

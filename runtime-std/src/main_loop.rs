@@ -63,8 +63,8 @@ impl MainLoop {
             let begin = clock.now();
             self.inbox.take(&mut messages);
             for message in messages.drain(..) {
-                let execute = |instruction| self.connections.apply(instruction);
-                if let Some(arrival) = driver.receive(begin, message, execute) {
+                let execute = |output| self.connections.execute_output(output);
+                if let Some(arrival) = driver.handle_message(begin, message, execute) {
                     self.open(*arrival);
                 }
             }
@@ -75,13 +75,13 @@ impl MainLoop {
 
             self.connections.take(&mut batch);
             let now = clock.now();
-            let mut execute = |instruction| self.connections.apply(instruction);
+            let mut execute = |output| self.connections.execute_output(output);
             for event in batch.events.drain(..) {
-                driver.handle(now, event, &mut execute);
+                driver.handle_event(now, event, &mut execute);
             }
-            // Actions of this iteration must be written before timers that became due in it (J3.5).
+            // Outputs of this iteration must be written before timers that became due in it (J3.5).
             if driver.next_timeout().is_some_and(|at| at < begin.mono) {
-                driver.handle(clock.now(), Event::Timeout, &mut execute);
+                driver.handle_event(clock.now(), Event::Timeout, &mut execute);
             }
             self.connections.finish_batch(&mut batch);
             self.connections.deliver();

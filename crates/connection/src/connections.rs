@@ -1,10 +1,10 @@
-//! The sessions of a thread: collects their events, executes the node's actions, and writes their outboxes.
+//! The sessions of a thread: collects their events, executes the node's outputs, and writes their outboxes.
 //!
 //! A runtime waits for sockets and runs the session of each one that is ready. Then it passes the batch of events to the
-//! node, its actions back, and delivers:
+//! node, its outputs back, and delivers:
 //!
 //! ```text
-//! run … ─► take ─► Node::step ─► apply … ─► finish_batch ─► deliver
+//! run … ─► take ─► Node::step ─► execute_output … ─► finish_batch ─► deliver
 //! ```
 //!
 //! [`deliver`](Connections::deliver) asks `Outbound` which sessions have something to send. `Session::write` moves it from
@@ -13,8 +13,10 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use mles_sansio::access::{Decision, Denial};
-use mles_sansio::{Action, Closing, ConnId, Ending, Event, Role, Source};
+use mles_sansio::access::Decision;
+use mles_sansio::{
+    CloseReason, Closing, ConnId, Ending, Event, Output, Role, Source, control, history,
+};
 use slab::Slab;
 
 use crate::admission::refusals;
@@ -22,15 +24,17 @@ use crate::batch::{Batch, EVENT_COST, READ_BUDGET};
 use crate::groups::{conn_id, slot};
 use crate::inbound::{Inbound, Phase};
 use crate::incoming::IncomingBudget;
-use crate::instruction::Instruction;
 use crate::outbound::{FollowUp, Outbound, SessionLimits, Step};
 use crate::reader::Reader;
 use crate::session::Session;
 use crate::tls_batch::TlsBatch;
 use crate::transport::{Socket, Transport};
 use arriving::Arriving;
+#[doc(hidden)]
+pub use released::Command;
 
 mod arriving;
+mod released;
 
 /// The sessions of one thread.
 #[derive(Debug)]
@@ -52,21 +56,6 @@ pub struct Connections<S> {
     tls_batch: TlsBatch,
     /// For reading. Its content is lost between two reads.
     buffer: Box<[u8]>,
-}
-
-/// What the node has for the sessions.
-#[derive(Clone, Debug)]
-pub enum Command {
-    /// To execute.
-    Action(Action),
-    /// To log. A denial comes before the `Close` whose reason it has.
-    Decision(Decision),
-}
-
-impl From<Action> for Command {
-    fn from(action: Action) -> Self {
-        Self::Action(action)
-    }
 }
 
 /// A connection whose WebSocket is open.
@@ -246,7 +235,7 @@ impl<S: Socket> Connections<S> {
         self.read_cost = 0;
     }
 
-    /// Called after the actions of a batch. Sessions that were neither resumed nor closed have to wait.
+    /// Called after the outputs of a batch. Sessions that were neither resumed nor closed have to wait.
     pub fn finish_batch(&mut self, batch: &mut Batch) {
         for conn in batch.paused.drain(..) {
             self.change(conn, Inbound::set_waiting);
@@ -256,36 +245,29 @@ impl<S: Socket> Connections<S> {
         }
     }
 
-    /// Executes an instruction. It has no effect on a session that no longer exists.
-    pub fn apply(&mut self, instruction: impl Into<Instruction>) {
-        match instruction.into() {
-            Instruction::Command(command) => self.execute(command),
-            Instruction::Pause(conn) => self.change(conn, |inbound| inbound.set_throttled(true)),
-            Instruction::Unpause(conn) => self.change(conn, |inbound| inbound.set_throttled(false)),
-            Instruction::Pace(conn, pace) => self.change(conn, |inbound| inbound.set_pace(pace)),
+    /// Executes an output that concerns sessions. It has no effect on a session that no longer exists.
+    pub fn execute_output(&mut self, output: Output) {
+        match output {
+            Output::Decision(decision) => self.log_decision(&decision),
+            Output::History(history::Output::Pause(conn)) => {
+                self.change(conn, |inbound| inbound.set_throttled(true));
+            }
+            Output::History(history::Output::Unpause(conn)) => {
+                self.change(conn, |inbound| inbound.set_throttled(false));
+            }
+            Output::Control(control::Output::Pace(conn, pace)) => {
+                self.change(conn, |inbound| inbound.set_pace(pace));
+            }
+            Output::Close { conn, why } => {
+                self.note_close(conn, why);
+                self.pass_to_outbound(output);
+            }
+            Output::Send { .. } | Output::Broadcast { .. } | _ => self.pass_to_outbound(output),
         }
     }
 
-    /// Executes an action that concerns sessions, or takes note of a decision.
-    pub fn execute(&mut self, command: impl Into<Command>) {
-        let action = match command.into() {
-            Command::Action(action) => action,
-            Command::Decision(decision) => return self.note(&decision),
-        };
-        let follow_up = if let Action::Close { conn, why } = action
-            && let Some(session) = self.session(conn)
-        {
-            let denial = session.denial;
-            session.is_shutting_down = why == Closing::Restarting;
-            if denial.is_none() {
-                refusals::log_close(conn, session.client, why);
-            }
-            let reason = denial.map_or(why.reason(), Denial::reason); // A4.4
-            self.outbound.close(conn, why.code(), reason)
-        } else {
-            self.outbound.execute(action)
-        };
-        match follow_up {
+    fn pass_to_outbound(&mut self, output: Output) {
+        match self.outbound.execute_output(output) {
             FollowUp::Nothing => {}
             FollowUp::Report(event) => self.report(event),
             FollowUp::Deliver => self.deliver(),
@@ -336,12 +318,21 @@ impl<S: Socket> Connections<S> {
         self.len() == 0
     }
 
-    fn note(&mut self, decision: &Decision) {
-        if let Some(session) = self.session(decision.conn) {
-            session.denial = decision.denial;
-            if let Some(client) = session.client {
-                refusals::log_decision(client, decision);
-            }
+    fn log_decision(&mut self, decision: &Decision) {
+        if let Some(session) = self.session(decision.conn)
+            && let Some(client) = session.client
+        {
+            refusals::log_decision(client, decision);
+        }
+    }
+
+    /// A denial is not logged here, because its decision has been logged.
+    fn note_close(&mut self, conn: ConnId, why: CloseReason) {
+        if let Some(session) = self.session(conn)
+            && !matches!(why, CloseReason::Denied(_))
+        {
+            session.is_shutting_down = why.closing() == Closing::Restarting;
+            refusals::log_close(conn, session.client, why.closing());
         }
     }
 

@@ -122,7 +122,7 @@ impl Groups {
         }
     }
 
-    /// `Action::Send`. Returns whether the connection is overrun: its queue is dropped, and the core must be told.
+    /// `Output::Send`. Returns whether the connection is overrun: its queue is dropped, and the core must be told.
     pub fn send(&mut self, conn: ConnId, frames: &Frames) -> bool {
         self.move_log_to_direct(conn);
         let limit = self.outbox_limit as u64;
@@ -143,7 +143,7 @@ impl Groups {
         false
     }
 
-    /// `Action::Replay`. Returns whether it is complete at once, because it is empty.
+    /// `Output::Replay`. Returns whether it is complete at once, because it is empty.
     #[must_use]
     pub fn replay(&mut self, conn: ConnId, frames: Arc<[Frame]>) -> bool {
         self.move_log_to_direct(conn);
@@ -157,13 +157,13 @@ impl Groups {
         is_complete
     }
 
-    /// `Action::Leave`. Unsent frames of the log are still sent.
+    /// `Output::Leave`. Unsent frames of the log are still sent.
     pub fn leave(&mut self, conn: ConnId) {
         self.move_log_to_direct(conn);
         self.detach(conn);
     }
 
-    /// `Action::Ping`.
+    /// `Output::Ping`.
     pub fn ping(&mut self, conn: ConnId) {
         if let Some(outbox) = self.unclosed_outbox(conn) {
             outbox.control.ping.get_or_insert(Ping::Empty);
@@ -189,7 +189,7 @@ impl Groups {
         }
     }
 
-    /// `Action::Discard`.
+    /// `Output::Discard`.
     pub fn discard(&mut self, conn: ConnId) {
         self.drop_waiting(conn);
         if let Some(outbox) = self.unclosed_outbox(conn) {
@@ -197,7 +197,7 @@ impl Groups {
         }
     }
 
-    /// `Action::Close`: sends what is queued, then the close frame.
+    /// `Output::Close`: sends what is queued, then the close frame.
     pub fn close(&mut self, conn: ConnId, why: Closing) {
         self.close_with_reason(conn, why.code(), why.reason());
     }

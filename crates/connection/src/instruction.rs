@@ -1,4 +1,4 @@
-//! What the node's thread tells the threads that have the sessions.
+//! An older form of the [outputs](mles_sansio::Output) for sessions. Our own servers do not use it.
 
 use mles_sansio::access::Decision;
 use mles_sansio::control::Pace;

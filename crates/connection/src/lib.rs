@@ -7,11 +7,11 @@
 //! | [`tls`] | TLS over any socket |
 //! | [`http`] | requests and responses before the WebSocket |
 //! | [`pending`], [`upgrade`] | a connection before its session: TLS and HTTP |
-//! | [`connections`], [`instruction`] | the sessions of a thread, and what the node tells them |
+//! | [`connections`] | the sessions of a thread |
 //! | [`transport`] | TLS and masking over a socket that does not block |
 //! | [`socket`] | such a socket, on mio |
 //! | [`inbound`] | turns received bytes into events for the node |
-//! | [`outbound`], [`groups`] | turn the node's actions into bytes |
+//! | [`outbound`], [`groups`] | turn the node's outputs into bytes |
 //! | [`reader`], [`json`] | turn frames into JSON lines, for clients of plain HTTP |
 //! | [`incoming`], [`reassembly`] | the memory budget for messages that are arriving |
 
@@ -25,6 +25,7 @@ pub mod groups;
 pub mod http;
 pub mod inbound;
 pub mod incoming;
+#[doc(hidden)]
 pub mod instruction;
 #[doc(hidden)]
 pub mod internal;

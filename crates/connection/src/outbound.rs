@@ -1,4 +1,4 @@
-//! The writing side of all sessions of a thread: executes the node's actions and fills the sockets.
+//! The writing side of all sessions of a thread: executes the node's outputs and fills the sockets.
 //!
 //! Pure, except for the [`FrameSink`], which must not block.
 
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::websocket::ControlPayload;
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
-use mles_sansio::{Action, Closing, ConnId, Event, GroupId};
+use mles_sansio::{CloseReason, Closing, ConnId, Event, GroupId, Output};
 
 use crate::groups::{BroadcastOutcome, Eviction, Flushed, Groups};
 
@@ -41,7 +41,7 @@ pub struct Outbound {
     pub(crate) stop_timeout: Duration,
 }
 
-/// What the runtime has to do after an action.
+/// What the runtime has to do after an output.
 #[derive(Debug, PartialEq, Eq)]
 #[must_use]
 pub enum FollowUp {
@@ -145,10 +145,10 @@ impl Outbound {
         self.groups.is_ping_waiting(conn)
     }
 
-    /// Executes an action that concerns sessions.
-    pub fn execute(&mut self, action: Action) -> FollowUp {
-        match action {
-            Action::Send { conn, frames } => {
+    /// Executes an output that concerns sessions.
+    pub fn execute_output(&mut self, output: Output) -> FollowUp {
+        match output {
+            Output::Send { conn, frames } => {
                 if self.pending_sessions.last() != Some(&conn) {
                     self.pending_sessions.push(conn);
                 }
@@ -156,7 +156,7 @@ impl Outbound {
                     return FollowUp::Report(Event::Overrun { conn });
                 }
             }
-            Action::Broadcast {
+            Output::Broadcast {
                 group,
                 except,
                 frames,
@@ -168,40 +168,37 @@ impl Outbound {
                     return FollowUp::Deliver;
                 }
             },
-            Action::Replay { conn, frames } => {
+            Output::Replay { conn, frames } => {
                 self.pending_sessions.push(conn);
                 if self.groups.replay(conn, frames) {
                     return FollowUp::Report(Event::Replayed { conn });
                 }
             }
-            Action::Join { conn, group } => self.groups.join(conn, group),
-            Action::Leave { conn, .. } => self.groups.leave(conn),
-            Action::Resume { conn, link } => {
+            Output::Join { conn, group } => self.groups.join(conn, group),
+            Output::Leave { conn, .. } => self.groups.leave(conn),
+            Output::Resume { conn, link } => {
                 let least = if link { LINK_HEADER_MAX } else { 0 };
                 return FollowUp::Resume(conn, self.max_message.max(least)); // F1.1
             }
-            Action::Ping { conn } => {
+            Output::Ping { conn } => {
                 self.groups.ping(conn);
                 self.pending_sessions.push(conn);
             }
-            Action::Discard { conn } => {
+            Output::Discard { conn } => {
                 self.groups.discard(conn);
                 self.pending_sessions.push(conn);
             }
-            Action::Close { conn, why } => return self.close(conn, why.code(), why.reason()),
-            Action::StoreHistory { .. }
-            | Action::Dial { .. }
-            | Action::DialBridge { .. }
-            | Action::Notice(_) => {}
+            Output::Close { conn, why } => return self.close(conn, why),
+            Output::Store { .. } | Output::Dial { .. } | Output::Notice(_) | _ => {}
         }
         FollowUp::Nothing
     }
 
-    /// Executes `Action::Close` with this close frame.
-    pub(crate) fn close(&mut self, conn: ConnId, code: u16, reason: &str) -> FollowUp {
-        self.groups.close_with_reason(conn, code, reason);
+    fn close(&mut self, conn: ConnId, why: CloseReason) -> FollowUp {
+        self.groups
+            .close_with_reason(conn, why.code(), why.reason()); // A4.4
         self.pending_sessions.push(conn);
-        let linger = match code == Closing::Restarting.code() {
+        let linger = match why.code() == Closing::Restarting.code() {
             true => self.stop_timeout,
             false => LINGER,
         };
@@ -334,19 +331,19 @@ mod tests {
         outbound.open(CONN);
         let (conn, group) = (CONN, GROUP);
         assert_eq!(
-            outbound.execute(Action::Join { conn, group }),
+            outbound.execute_output(Output::Join { conn, group }),
             FollowUp::Nothing
         );
         outbound
     }
 
     fn broadcast(outbound: &mut Outbound, length: usize) {
-        let action = Action::Broadcast {
+        let output = Output::Broadcast {
             group: GROUP,
             except: None,
             frames: Frames::One(Frame::binary(vec![7; length])),
         };
-        let then = outbound.execute(action);
+        let then = outbound.execute_output(output);
         assert!(matches!(then, FollowUp::Nothing | FollowUp::Deliver));
     }
 
@@ -403,7 +400,7 @@ mod tests {
         assert_eq!(events, [Event::Overrun { conn: CONN }]);
         let conn = CONN;
         assert_eq!(
-            outbound.execute(Action::Discard { conn }),
+            outbound.execute_output(Output::Discard { conn }),
             FollowUp::Nothing
         );
         assert_eq!(outbound.next_step(), Some(Step::Write(CONN)));
@@ -416,7 +413,10 @@ mod tests {
         // A header of 2 bytes and a payload of 100.
         assert_eq!(sink.taken.len() + rest.taken.len(), 102);
         let mut broken = Sink::of(0, io::ErrorKind::BrokenPipe);
-        assert_eq!(outbound.execute(Action::Ping { conn }), FollowUp::Nothing);
+        assert_eq!(
+            outbound.execute_output(Output::Ping { conn }),
+            FollowUp::Nothing
+        );
         assert_eq!(write(&mut outbound, &mut broken).0, Written::Broken);
     }
 
@@ -424,10 +424,10 @@ mod tests {
     #[test]
     fn closing_sessions_time_out() {
         let mut outbound = outbound(1 << 20, 1 << 20);
-        let (conn, why) = (CONN, Closing::Answer);
+        let (conn, why) = (CONN, Closing::Answer.into());
         let before = Instant::now();
         assert_eq!(
-            outbound.execute(Action::Close { conn, why }),
+            outbound.execute_output(Output::Close { conn, why }),
             FollowUp::Closing(CONN)
         );
         let mut sink = Sink::of(1 << 10, io::ErrorKind::WouldBlock);
@@ -448,7 +448,7 @@ mod tests {
     fn message_limit_after_the_header() {
         let mut outbound = outbound(1 << 20, 4 << 10);
         for (link, most) in [(false, 4096), (true, LINK_HEADER_MAX)] {
-            let then = outbound.execute(Action::Resume { conn: CONN, link });
+            let then = outbound.execute_output(Output::Resume { conn: CONN, link });
             assert_eq!(then, FollowUp::Resume(CONN, most));
         }
     }

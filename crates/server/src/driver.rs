@@ -1,11 +1,9 @@
 //! Passes inputs to the node, and each output to the part of the server that executes it.
 
 use mles_connection::admission::refusals;
-use mles_connection::connections::Command;
-use mles_connection::instruction::Instruction;
 use mles_sansio::access::{Decision, Denial};
 use mles_sansio::internal::refusal_without_rules;
-use mles_sansio::{Action, CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
+use mles_sansio::{CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
 use mles_sansio::{control, history};
 
 use crate::Node;
@@ -27,7 +25,7 @@ pub enum SideEffect {
     Notice(Notice),
 }
 
-/// The node, and the parts that execute its outputs. The runtime's main loop calls it, and executes only the commands
+/// The node, and the parts that execute its outputs. The runtime's main loop calls it, and executes only the outputs
 /// for sessions itself.
 pub struct Driver<'a> {
     pub(crate) node: &'a mut Node,
@@ -54,19 +52,19 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Handles an event of a session, or a timeout. `execute` gets the commands for sessions, in order.
+    /// Handles an event of a session, or a timeout. `execute` gets the outputs for sessions, in order.
     #[inline]
-    pub fn handle(&mut self, now: Now, event: Event, mut execute: impl FnMut(Instruction)) {
+    pub fn handle_event(&mut self, now: Now, event: Event, mut execute: impl FnMut(Output)) {
         self.step(now, event.into(), &mut execute);
     }
 
     /// Handles a message from the [`Inbox`](crate::Inbox). Returns a connection that the runtime has to open.
     #[must_use]
-    pub fn receive(
+    pub fn handle_message(
         &mut self,
         now: Now,
         message: Message,
-        execute: impl FnMut(Instruction),
+        execute: impl FnMut(Output),
     ) -> Option<Box<Arrival>> {
         let mut thread = JobContext {
             driver: self,
@@ -88,13 +86,8 @@ impl<'a> Driver<'a> {
     }
 
     /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one. `execute` leads to
-    /// [`Connections::execute`](mles_connection::connections::Connections::execute) on the thread of each session.
-    fn step(
-        &mut self,
-        now: Now,
-        input: Input,
-        execute: &mut impl FnMut(Instruction),
-    ) -> Option<Output> {
+    /// `Connections::execute_output` on the thread of each session.
+    fn step(&mut self, now: Now, input: Input, execute: &mut impl FnMut(Output)) -> Option<Output> {
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let is_local_deletion = matches!(
             input,
@@ -105,6 +98,16 @@ impl<'a> Driver<'a> {
         let mut decided = None;
         for output in self.node.step(now, input) {
             match output {
+                Output::Send { .. }
+                | Output::Broadcast { .. }
+                | Output::Replay { .. }
+                | Output::Join { .. }
+                | Output::Leave { .. }
+                | Output::Resume { .. }
+                | Output::Ping { .. }
+                | Output::Discard { .. }
+                | Output::History(history::Output::Pause(_) | history::Output::Unpause(_))
+                | Output::Control(control::Output::Pace(..)) => execute(output),
                 Output::Store {
                     channel,
                     record,
@@ -117,10 +120,7 @@ impl<'a> Driver<'a> {
                     }
                     self.history.delete(*deletion, is_local_deletion);
                 }
-                Output::History(output) => execute_history(self.history, output, execute),
-                Output::Control(control::Output::Pace(conn, pace)) => {
-                    execute(Instruction::Pace(conn, pace));
-                }
+                Output::History(output) => execute_history(self.history, output),
                 Output::Control(control::Output::Slowed { who, source }) => {
                     refusals::log_slowed(source, who.as_deref());
                 }
@@ -161,21 +161,9 @@ impl<'a> Driver<'a> {
                         Some(meter) => meter.count_close(why.closing()),
                         None => {}
                     }
-                    let why = why.closing();
-                    execute(Action::Close { conn, why }.into());
+                    execute(output);
                 }
-                Output::Send { .. }
-                | Output::Broadcast { .. }
-                | Output::Replay { .. }
-                | Output::Join { .. }
-                | Output::Leave { .. }
-                | Output::Resume { .. }
-                | Output::Ping { .. }
-                | Output::Discard { .. }
-                | _ => match Action::try_from(output) {
-                    Ok(action) => execute(action.into()),
-                    Err(_) => debug_assert!(false, "nothing executes this output"),
-                },
+                _ => debug_assert!(false, "nothing executes this output"),
             }
         }
         if let Some(push) = self.push {
@@ -213,11 +201,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-fn execute_history(
-    recorder: &mut Recorder,
-    output: history::Output,
-    execute: &mut impl FnMut(Instruction),
-) {
+fn execute_history(recorder: &mut Recorder, output: history::Output) {
     match output {
         history::Output::Hole { loss, was_followed } => recorder.record_hole(*loss, was_followed),
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
@@ -225,8 +209,6 @@ fn execute_history(
         history::Output::Copy(copies) => recorder.copy(copies),
         history::Output::TrustedTime(time) => recorder.record_time(*time),
         history::Output::Stamp(stamp) => recorder.next_stamp = Some(stamp),
-        history::Output::Pause(conn) => execute(Instruction::Pause(conn)),
-        history::Output::Unpause(conn) => execute(Instruction::Unpause(conn)),
         history::Output::Evicted(channel) => {
             tracing::warn!(
                 "--history-bytes: the history in memory is full, so channels lose messages early, large ones first; \
@@ -240,14 +222,10 @@ fn execute_history(
     }
 }
 
-/// The session logs a decision with the client's address, and keeps the reason for its close frame.
-fn execute_decision(
-    meter: Option<&Meter>,
-    decision: Decision,
-    execute: &mut impl FnMut(Instruction),
-) {
+/// The session logs a decision with the client's address.
+fn execute_decision(meter: Option<&Meter>, decision: Decision, execute: &mut impl FnMut(Output)) {
     if let Some(meter) = meter {
         meter.count_key_use(decision.who.as_ref(), decision.denial.is_some());
     }
-    execute(Command::Decision(decision).into());
+    execute(Output::Decision(decision));
 }

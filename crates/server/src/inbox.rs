@@ -16,7 +16,7 @@ pub use job::Job;
 pub(crate) use job::NodeThread;
 use released::{Call, Question, Request, Submission};
 
-/// What another thread wants from the node's thread. [`Driver::receive`](crate::Driver::receive) handles it.
+/// What another thread wants from the node's thread. [`Driver::handle_message`](crate::Driver::handle_message) handles it.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Message {
@@ -59,7 +59,7 @@ struct State {
 }
 
 impl Inbox {
-    /// Queues a message for [`Driver::receive`](crate::Driver::receive). Returns `false`, and drops the message, if the
+    /// Queues a message for [`Driver::handle_message`](crate::Driver::handle_message). Returns `false`, and drops the message, if the
     /// node's loop has ended.
     pub fn send(&self, message: impl Into<Message>) -> bool {
         let message = message.into();

@@ -4,8 +4,8 @@
 //!
 //! 1. [`Server::new`] prepares everything that can fail.
 //! 2. [`Server::start`] starts the threads of all features, and returns the listening sockets.
-//! 3. The main loop passes the events of its sessions to [`Driver::handle`], and each [`Message`] from the [`Inbox`] to
-//!    [`Driver::receive`].
+//! 3. The main loop passes the events of its sessions to [`Driver::handle_event`], and each [`Message`] from the [`Inbox`] to
+//!    [`Driver::handle_message`].
 //!
 //! ```text
 //! threads of the features ─► Inbox ─► Driver ─► Node::step ─► Driver ─► sessions, history, push, dialing

@@ -22,6 +22,7 @@ use crate::program::startup::Startup;
 use crate::web::Web;
 use crate::web::channels::{Call, Channels};
 
+mod driver;
 mod history;
 mod push;
 mod server;

@@ -1,4 +1,4 @@
-//! The main loop: passes events to the node, and executes its actions.
+//! The main loop: passes events to the node, and executes its outputs.
 
 use std::convert::Infallible;
 use std::future::poll_fn;

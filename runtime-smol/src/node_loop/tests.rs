@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use mles_connection::groups::conn_id;
 use mles_connection::socket::TcpSocket;
-use mles_sansio::{Action, Role, Seed, Source};
+use mles_sansio::{Role, Seed, Source, history};
 use mles_server::Node;
 use mles_server::SideEffect;
 use mles_server::config::Config;
@@ -33,18 +33,13 @@ fn constant_events_do_not_stop_the_clock() {
     let (role, source) = (Role::Accepted, Source::default());
     let mut events = vec![Event::Opened { conn, role, source }];
     let mut input = ThreadInput::default();
-    let is_closed = |it: &Instruction| {
-        matches!(
-            it,
-            Instruction::Command(Command::Action(Action::Close { .. }))
-        )
-    };
+    let is_closed = |output: &Output| matches!(output, Output::Close { .. });
     let other = poll_fn(|cx| {
         handovers[0].put_events(&mut events);
         events.clear();
         events.push(Event::Heard { conn });
         handovers[0].take_input(&mut input, cx.waker());
-        match input.actions.drain(..).any(|action| is_closed(&action)) {
+        match input.outputs.drain(..).any(|output| is_closed(&output)) {
             true => Poll::Ready(()),
             false => {
                 cx.waker().wake_by_ref();
@@ -74,9 +69,15 @@ fn a_pause_goes_to_the_thread_of_its_session() {
     let handovers = [(); 2].map(|()| Arc::new(Handover::<()>::default()));
     let mut threads = Threads::new(&io, &handovers);
     let [own, first, second] = [0, 1, 2].map(|thread| conn_id(1, thread, 0));
-    threads.execute(Instruction::Pause(own));
-    threads.execute(Instruction::Pause(second));
-    threads.execute(Instruction::Unpause(first));
-    assert!(matches!(threads.out[0].0[..], [Instruction::Unpause(conn)] if conn == first));
-    assert!(matches!(threads.out[1].0[..], [Instruction::Pause(conn)] if conn == second));
+    threads.execute(Output::History(history::Output::Pause(own)));
+    threads.execute(Output::History(history::Output::Pause(second)));
+    threads.execute(Output::History(history::Output::Unpause(first)));
+    assert_eq!(
+        threads.out[0].0,
+        [Output::History(history::Output::Unpause(first))]
+    );
+    assert_eq!(
+        threads.out[1].0,
+        [Output::History(history::Output::Pause(second))]
+    );
 }

@@ -1,11 +1,11 @@
-//! The hot paths. Each begins with a received frame, and ends with the node's actions or the bytes for each member.
+//! The hot paths. Each begins with a received frame, and ends with the node's outputs or the bytes for each member.
 
 use std::collections::VecDeque;
 use std::io;
 
 use mles_connection::outbound::{FrameSink, Outbound, SessionLimits, Step, Written};
 use mles_sansio::{
-    Action, Config, ConnId, Entry, Event, Frame, Instant, Node, Nonces, Now, PeerId, Role, Seed,
+    Config, ConnId, Entry, Event, Frame, Instant, Node, Nonces, Now, Output, PeerId, Role, Seed,
     Source, header,
 };
 
@@ -58,8 +58,8 @@ fn join(count: usize, full: bool) -> Repetition {
     Box::new(move || {
         let (conn, header) = joiners.next().expect("a prepared header");
         let mut replayed = 0;
-        enter(&mut node, conn, header, |action| {
-            if let Action::Replay { frames, .. } = action {
+        enter(&mut node, conn, header, |output| {
+            if let Output::Replay { frames, .. } = output {
                 replayed = frames.len();
             }
         });
@@ -79,9 +79,9 @@ fn broadcast(count: usize, members: u64) -> Repetition {
     for conn in (0..=members).map(ConnId) {
         outbound.open(conn);
         let header = header::compose(&format!("client-{}", conn.0), CHANNEL, None);
-        enter(&mut node, conn, header, |action| {
-            if let Action::Join { .. } = action {
-                let _ = outbound.execute(action);
+        enter(&mut node, conn, header, |output| {
+            if let Output::Join { .. } = output {
+                let _ = outbound.execute_output(output);
             }
         });
     }
@@ -93,8 +93,8 @@ fn broadcast(count: usize, members: u64) -> Repetition {
     let mut messages = messages.into_iter();
     Box::new(move || {
         let message = messages.next().expect("a prepared message");
-        handle(&mut node, message, |action| {
-            let _ = outbound.execute(action);
+        handle(&mut node, message, |output| {
+            let _ = outbound.execute_output(output);
         });
         let mut sink = Sink { bytes: 0 };
         while let Some(Step::Write(conn)) = outbound.next_step() {
@@ -136,9 +136,9 @@ fn merge(count: usize) -> Repetition {
                 events.push_back((1 - at, Event::Frame { conn, frame }));
             };
             let mut written = false;
-            handle(&mut nodes[at], event, |action| match action {
-                Action::Send { conn: LINK, frames } => frames.iter().for_each(&mut send),
-                Action::Replay { conn: LINK, frames } => {
+            handle(&mut nodes[at], event, |output| match output {
+                Output::Send { conn: LINK, frames } => frames.iter().for_each(&mut send),
+                Output::Replay { conn: LINK, frames } => {
                     frames.iter().for_each(&mut send);
                     written = true;
                 }
@@ -164,7 +164,7 @@ fn fill_history(node: &mut Node, uid: &str) {
 }
 
 /// A client connects, joins, and receives its replay.
-fn enter(node: &mut Node, conn: ConnId, header: Frame, mut each: impl FnMut(Action)) {
+fn enter(node: &mut Node, conn: ConnId, header: Frame, mut each: impl FnMut(Output)) {
     handle(node, opened(conn, Role::Accepted), &mut each);
     let frame = header;
     handle(node, Event::Frame { conn, frame }, &mut each);
@@ -181,10 +181,8 @@ fn message(conn: ConnId) -> Event {
     Event::Frame { conn, frame }
 }
 
-fn handle(node: &mut Node, event: Event, each: impl FnMut(Action)) {
-    // The servers convert outputs in the same way, for their sessions.
-    let actions = node.step(NOW, event).flat_map(Action::try_from);
-    actions.for_each(each);
+fn handle(node: &mut Node, event: Event, each: impl FnMut(Output)) {
+    node.step(NOW, event).for_each(each);
 }
 
 /// Sockets that accept everything, and count the bytes.

@@ -10,6 +10,7 @@ use crate::transport::Tls;
 
 mod pace;
 mod pause;
+mod released;
 
 /// The sessions of a thread. All their sockets are always ready.
 struct Thread {
@@ -58,7 +59,7 @@ impl Thread {
         client.send(&frame(TEXT, HEADER));
         while !self.iterate().events.iter().any(is_frame) {}
         self.connections
-            .execute(Action::Resume { conn, link: false });
+            .execute_output(Output::Resume { conn, link: false });
         (conn, client)
     }
 
@@ -110,7 +111,7 @@ fn reads_stay_in_order_across_a_resume() {
     assert_eq!(thread.events(), []);
     thread
         .connections
-        .execute(Action::Resume { conn, link: false });
+        .execute_output(Output::Resume { conn, link: false });
     client.send(&more[9..]);
     client.send(&frame(CLOSE, b""));
     let mut expected = Vec::from(["1", "2", "3"].map(|text| Event::Frame {
@@ -130,8 +131,10 @@ fn says_goodbye_to_a_client_that_has_ended_its_half() {
     client.wire.pipes().client_has_ended = true;
     let how = Ending::CloseFrame(1005);
     assert_eq!(thread.iterate().events, [Event::Closed { conn, how }]);
-    let why = Closing::Answer;
-    thread.connections.execute(Action::Close { conn, why });
+    let why = Closing::Answer.into();
+    thread
+        .connections
+        .execute_output(Output::Close { conn, why });
     thread.connections.deliver();
     assert_eq!(thread.events(), []);
     assert!(thread.connections.is_empty());
@@ -257,7 +260,9 @@ fn a_full_socket_continues_when_it_has_room() {
     let (conn, mut client) = thread.member();
     client.wire.pipes().room = 100_000;
     let frames = Frames::One(Frame::binary(vec![7; LENGTH]));
-    thread.connections.execute(Action::Send { conn, frames });
+    thread
+        .connections
+        .execute_output(Output::Send { conn, frames });
     thread.connections.deliver();
     let mut received = Vec::new();
     while received.len() < 10 + LENGTH {
@@ -279,7 +284,9 @@ fn counts_the_memory_of_slow_readers() {
     client.receive();
     client.wire.pipes().room = 100_000;
     let frames = Frames::One(Frame::binary(vec![7; 400_000]));
-    thread.connections.execute(Action::Send { conn, frames });
+    thread
+        .connections
+        .execute_output(Output::Send { conn, frames });
     thread.connections.deliver();
     let waiting = thread.connections.tls_batch.waiting;
     assert!(waiting > 300_000, "{waiting}");
@@ -310,11 +317,13 @@ fn reading_the_frame_before_a_ping_is_a_sign_of_life() {
     let (conn, mut client) = thread.member();
     client.wire.pipes().room = 512 << 10;
     let frames = Frames::One(Frame::binary(vec![0; 4 << 20]));
-    thread.connections.apply(Action::Send { conn, frames });
+    thread
+        .connections
+        .execute_output(Output::Send { conn, frames });
     thread.connections.deliver();
     client.receive();
     assert_eq!(thread.events(), [], "no ping waits");
-    thread.connections.apply(Action::Ping { conn });
+    thread.connections.execute_output(Output::Ping { conn });
     thread.connections.deliver();
     assert_eq!(thread.events(), [], "the client does not read");
     client.receive();

@@ -41,7 +41,7 @@ pub enum BroadcastOutcome {
 }
 
 impl Groups {
-    /// `Action::Broadcast`.
+    /// `Output::Broadcast`.
     pub fn broadcast(
         &mut self,
         group: GroupId,
@@ -72,7 +72,7 @@ impl Groups {
         outcome
     }
 
-    /// `Action::Join`.
+    /// `Output::Join`.
     pub fn join(&mut self, conn: ConnId, id: GroupId) {
         if self.open_outbox(conn).is_none() {
             return;

@@ -2,7 +2,6 @@
 
 use std::sync::mpsc::{Receiver, SyncSender};
 
-use mles_connection::instruction::Instruction;
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
 use mles_sansio::{Frame, Input, Name, Now, Output};
 
@@ -18,7 +17,7 @@ pub(super) struct JobContext<'a, 'b, F> {
     pub(super) execute: F,
 }
 
-impl<F: FnMut(Instruction)> NodeThread for JobContext<'_, '_, F> {
+impl<F: FnMut(Output)> NodeThread for JobContext<'_, '_, F> {
     fn now(&self) -> Now {
         self.now
     }

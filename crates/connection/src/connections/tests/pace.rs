@@ -17,7 +17,10 @@ fn each_permission_lets_one_message_through_and_pings_stay_in_order() {
     let (conn, mut client) = thread.member();
     thread
         .connections
-        .apply(Instruction::Pace(conn, Pace::OneMessage));
+        .execute_output(Output::Control(control::Output::Pace(
+            conn,
+            Pace::OneMessage,
+        )));
     let frames = [
         (TEXT, b"a"),
         (TEXT, b"b"),
@@ -40,7 +43,10 @@ fn each_permission_lets_one_message_through_and_pings_stay_in_order() {
 
     thread
         .connections
-        .apply(Instruction::Pace(conn, Pace::OneMessage));
+        .execute_output(Output::Control(control::Output::Pace(
+            conn,
+            Pace::OneMessage,
+        )));
     assert!(thread.connections.has_work(), "no socket event follows");
     let batch = thread.iterate();
     assert_eq!(
@@ -50,7 +56,7 @@ fn each_permission_lets_one_message_through_and_pings_stay_in_order() {
 
     thread
         .connections
-        .apply(Instruction::Pace(conn, Pace::Free));
+        .execute_output(Output::Control(control::Output::Pace(conn, Pace::Free)));
     assert_eq!(thread.events(), [text(conn, "c"), text(conn, "d")]);
 }
 
@@ -60,7 +66,7 @@ fn a_held_session_without_a_message_can_close() {
     let (conn, mut client) = thread.member();
     thread
         .connections
-        .apply(Instruction::Pace(conn, Pace::Hold));
+        .execute_output(Output::Control(control::Output::Pace(conn, Pace::Hold)));
     client.send(&frame(CLOSE, &1000_u16.to_be_bytes()));
     let how = Ending::CloseFrame(1000);
     assert_eq!(thread.events(), [Event::Closed { conn, how }]);
@@ -74,7 +80,7 @@ fn a_hold_does_not_split_a_fragmented_message() {
     thread.events();
     thread
         .connections
-        .apply(Instruction::Pace(conn, Pace::Hold));
+        .execute_output(Output::Control(control::Output::Pace(conn, Pace::Hold)));
     client.send(&[frame(0x80, b"ole"), frame(TEXT, b"next")].concat());
     assert_eq!(thread.events(), [text(conn, "whole")]);
 }

@@ -26,16 +26,22 @@ fn a_paused_session_receives_but_is_not_read() {
     let mut thread = Thread::new();
     let (conn, mut client) = thread.member();
     let (other, mut other_client) = thread.member();
-    thread.connections.apply(Instruction::Pause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Pause(conn)));
     client.send(&frame(TEXT, b"paused"));
     other_client.send(&frame(TEXT, b"other"));
     assert_eq!(thread.events(), [text(other, "other")]);
     let frames = Frames::One(Frame::text("hi"));
-    thread.connections.apply(Action::Send { conn, frames });
+    thread
+        .connections
+        .execute_output(Output::Send { conn, frames });
     thread.connections.deliver();
     assert_eq!(client.receive(), [TEXT, 2, b'h', b'i']);
     assert!(!thread.connections.has_work());
-    thread.connections.apply(Instruction::Unpause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Unpause(conn)));
     assert!(thread.connections.has_work(), "no socket event follows");
     assert_eq!(thread.events(), [text(conn, "paused")]);
 }
@@ -47,11 +53,17 @@ fn a_pause_inside_a_message_keeps_the_message() {
     let message = frame(TEXT, b"whole");
     client.send(&message[..8]);
     assert_eq!(thread.events(), [Event::Heard { conn }]);
-    thread.connections.apply(Instruction::Pause(conn));
-    thread.connections.apply(Instruction::Pause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Pause(conn)));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Pause(conn)));
     client.send(&message[8..]);
     assert_eq!(thread.events(), []);
-    thread.connections.apply(Instruction::Unpause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Unpause(conn)));
     assert_eq!(thread.events(), [text(conn, "whole")]);
 }
 
@@ -61,12 +73,16 @@ fn accepting_the_header_does_not_end_a_pause() {
     let (conn, mut client) = thread.open();
     client.send(&[frame(TEXT, HEADER), frame(TEXT, b"early")].concat());
     assert_eq!(thread.iterate().paused, [conn]);
-    thread.connections.apply(Instruction::Pause(conn));
     thread
         .connections
-        .apply(Action::Resume { conn, link: false });
+        .execute_output(Output::History(history::Output::Pause(conn)));
+    thread
+        .connections
+        .execute_output(Output::Resume { conn, link: false });
     assert_eq!(thread.events(), []);
-    thread.connections.apply(Instruction::Unpause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Unpause(conn)));
     assert_eq!(thread.events(), [text(conn, "early")]);
 }
 
@@ -74,18 +90,24 @@ fn accepting_the_header_does_not_end_a_pause() {
 fn the_node_can_close_a_paused_session() {
     let mut thread = Thread::new();
     let (conn, mut client) = thread.member();
-    thread.connections.apply(Instruction::Pause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Pause(conn)));
     client.send(&frame(TEXT, b"unread"));
-    let why = Closing::Restarting;
-    thread.connections.apply(Action::Close { conn, why });
+    let why = Closing::Restarting.into();
+    thread
+        .connections
+        .execute_output(Output::Close { conn, why });
     thread.connections.deliver();
     assert_eq!(client.receive()[0], CLOSE);
     client.send(&frame(CLOSE, b""));
     assert_eq!(thread.events(), []);
     assert!(thread.connections.is_empty());
-    // A late instruction does not reach the next session in the same slot.
+    // A late output does not reach the next session in the same slot.
     let (next, mut client) = thread.member();
-    thread.connections.apply(Instruction::Pause(conn));
+    thread
+        .connections
+        .execute_output(Output::History(history::Output::Pause(conn)));
     client.send(&frame(TEXT, b"next"));
     assert_eq!(thread.events(), [text(next, "next")]);
 }
@@ -112,8 +134,8 @@ impl PausedSocket {
         let mut connections = Connections::new(0, limits);
         let opened = Opened::new(Role::Accepted, Source::default(), Vec::new());
         let conn = connections.open(opened, |_| Ok(Transport::accepted(Tls::None, socket)));
-        connections.apply(Action::Resume { conn, link: false });
-        connections.apply(Instruction::Pause(conn));
+        connections.execute_output(Output::Resume { conn, link: false });
+        connections.execute_output(Output::History(history::Output::Pause(conn)));
         let mut paused = Self {
             poll,
             connections,
@@ -161,7 +183,9 @@ fn unread_messages_survive_the_end_of_the_input() {
     client.shutdown(Shutdown::Write).unwrap();
     paused.wait_for_the_end();
     assert_eq!(paused.events(), []);
-    paused.connections.apply(Instruction::Unpause(conn));
+    paused
+        .connections
+        .execute_output(Output::History(history::Output::Unpause(conn)));
     let expected = [text(conn, "1"), text(conn, "2"), lost(conn)];
     assert_eq!(paused.events(), expected);
 }

@@ -1,0 +1,40 @@
+//! The driver for a main loop that executes [`Instruction`]s.
+
+use mles_connection::connections::Command;
+use mles_connection::instruction::Instruction;
+use mles_sansio::{Action, Event, Now, Output, control, history};
+
+use crate::driver::Driver;
+use crate::inbox::{Arrival, Message};
+
+#[doc(hidden)]
+impl<'a> Driver<'a> {
+    /// An older form of [`handle_event`](Self::handle_event).
+    pub fn handle(&mut self, now: Now, event: Event, execute: impl FnMut(Instruction)) {
+        self.handle_event(now, event, converting(execute));
+    }
+
+    /// An older form of [`handle_message`](Self::handle_message).
+    #[must_use]
+    pub fn receive(
+        &mut self,
+        now: Now,
+        message: Message,
+        execute: impl FnMut(Instruction),
+    ) -> Option<Box<Arrival>> {
+        self.handle_message(now, message, converting(execute))
+    }
+}
+
+fn converting(mut execute: impl FnMut(Instruction)) -> impl FnMut(Output) {
+    move |output| match Action::try_from(output) {
+        Ok(action) => execute(action.into()),
+        Err(Output::Decision(decision)) => execute(Command::Decision(decision).into()),
+        Err(Output::History(history::Output::Pause(conn))) => execute(Instruction::Pause(conn)),
+        Err(Output::History(history::Output::Unpause(conn))) => execute(Instruction::Unpause(conn)),
+        Err(Output::Control(control::Output::Pace(conn, pace))) => {
+            execute(Instruction::Pace(conn, pace))
+        }
+        Err(_) => debug_assert!(false, "no instruction represents this output"),
+    }
+}

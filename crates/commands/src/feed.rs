@@ -6,12 +6,12 @@ use std::process::ExitCode;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Instant;
 
-use data_encoding::BASE64;
 use mles_client::feed::{Feed, Update};
-use mles_client::{Error, Kind, Message, MessageAge};
+use mles_client::{Error, Message, MessageAge};
 use mles_common::client::{Event, Options};
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_common::tls::client_trust::TrustHints;
+use mles_connection::internal::Line;
 use mles_connection::json;
 use mles_server::config::{CommandConfig, Format, Subscription};
 use mles_server::internal::{text_of, wildcard_warning};
@@ -166,19 +166,9 @@ fn json_line(update: &Update) -> Option<String> {
             cursor,
             ..
         } => {
-            json::begin_feed_message((channel, *cursor), envelope, frame.kind, &mut line);
-            match frame.kind {
-                Kind::Text => {
-                    line += r#","payload":""#;
-                    json::escape(&String::from_utf8_lossy(&frame.payload), &mut line);
-                }
-                Kind::Binary => {
-                    line += r#","base64":""#;
-                    BASE64.encode_append(&frame.payload, &mut line);
-                }
-            }
-            line.push('"');
-            json::end_message(*age != MessageAge::Live, false, &mut line);
+            let mut message = Line::of_feed(channel, *cursor, envelope, frame.kind);
+            message.is_replay = *age != MessageAge::Live;
+            line = message.compose(&frame.payload);
         }
         Update::Deleted {
             channel, ranges, ..

@@ -6,17 +6,16 @@ use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::ExitCode;
 
-use data_encoding::BASE64;
-use mles_sansio::{Entry, Kind};
+use mles_connection::internal::{Layout, Line};
+use mles_sansio::Entry;
 use mles_server::config::{HistoryCommand, HistoryTask};
 use mles_server::history::contents::{ChannelSummary, channels, export};
 use mles_server::internal::{HistoryRequest, back_up, check, forget};
-use serde_json::json;
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::channel_names::spell;
 use crate::progress::{self, with_progress};
-use crate::show::{escape_json_controls, time};
+use crate::show::time;
 use crate::{after_write, say};
 
 const OPENING: &str = "Opening the file";
@@ -40,7 +39,7 @@ pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
             }
             let mut print = || {
                 export(file, channel, |entry| {
-                    written = writeln!(stdout, "{}", line(channel, entry));
+                    written = stdout.write_all(line(channel, entry).as_bytes());
                     written.is_ok()
                 })
             };
@@ -155,18 +154,7 @@ fn table(channels: &[ChannelSummary]) -> String {
 
 /// An entry as a line of JSON.
 fn line(channel: &str, entry: &Entry) -> String {
-    let payload = &entry.frame.payload;
-    let (kind, member, content) = match entry.frame.kind {
-        Kind::Text => ("text", "payload", String::from_utf8_lossy(payload)),
-        Kind::Binary => ("binary", "base64", BASE64.encode(payload).into()),
-    };
-    let object = json!({
-        "time": time(entry.ts),
-        "channel": channel,
-        "uid": &*entry.uid,
-        "id": entry.id().to_string(),
-        "kind": kind,
-        member: content,
-    });
-    escape_json_controls(object.to_string())
+    let mut line = Line::of_entry(Layout::Export, entry);
+    line.channel = Some(channel);
+    line.compose(&entry.frame.payload)
 }

@@ -1,13 +1,9 @@
 //! Formats received messages.
 
-use std::fmt::Write;
-
-use data_encoding::BASE64;
 use jiff::Timestamp;
 use mles_client::Envelope;
 use mles_common::client::chat::{self, Names};
-use mles_common::io::text::is_display_control;
-use mles_connection::json::escape;
+use mles_connection::internal::{Content, Layout, Line};
 pub(crate) use mles_connection::json::time;
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
@@ -33,56 +29,31 @@ pub(crate) fn name(name: &str) -> String {
     }
 }
 
-/// Escapes the characters that JSON allows in strings but that can control a terminal. `line` is JSON on one line, and
-/// keeps its meaning.
-pub(crate) fn escape_json_controls(line: String) -> String {
-    if !line.contains(is_display_control) {
-        return line;
-    }
-    let mut escaped = String::with_capacity(line.len());
-    for c in line.chars() {
-        match is_display_control(c) {
-            true => _ = write!(escaped, "\\u{:04x}", u32::from(c)),
-            false => escaped.push(c),
-        }
-    }
-    escaped
-}
-
-/// A message as a line of JSON. With `names`, a name in front of a text has its own member.
+/// A message as a line of JSON. With `names`, a name in front of a text has its own field.
 pub(crate) fn json(
     delivery: &Delivery,
     envelope: Option<&Envelope>,
     names: Option<&Names>,
 ) -> String {
-    let payload = &delivery.frame.payload;
-    let mut members = match (&delivery.joined, delivery.frame.kind) {
-        (Some(uid), _) => format!(r#""kind":"joined","uid":{}"#, quoted(uid)),
-        (None, Kind::Binary) => format!(r#""kind":"binary","base64":"{}""#, BASE64.encode(payload)),
-        (None, Kind::Text) => {
-            let text = String::from_utf8_lossy(payload);
-            match names.map(|names| split_name(&text, envelope, names)) {
-                None => format!(r#""kind":"text","payload":{}"#, quoted(&text)),
-                Some((name, text)) => {
-                    let name = name.map_or("null".to_owned(), quoted);
-                    format!(r#""kind":"text","name":{name},"payload":{}"#, quoted(text))
-                }
-            }
-        }
+    let frame = &delivery.frame;
+    let content = match delivery.joined {
+        Some(_) => Content::Join,
+        None => Content::Payload(frame.kind),
     };
-    let _ = write!(members, r#","replay":{}"#, delivery.age == Age::History);
-    // Last, for scripts that find the other members by their position.
-    if let Some(Envelope {
-        uid, ts, id, seal, ..
-    }) = envelope
-    {
-        let id = seal.map_or_else(|| id.to_string(), |seal| format!("{:032x}", seal.id)); // D4.3
-        if delivery.joined.is_none() {
-            let _ = write!(members, r#","uid":{}"#, quoted(uid));
-        }
-        let _ = write!(members, r#","time":"{}","id":"{id}""#, time(*ts));
+    let mut line = match envelope {
+        Some(envelope) => Line::of_envelope(Layout::Sub, content, envelope),
+        None => Line::new(Layout::Sub, content),
+    };
+    line.uid = delivery.joined.as_deref().or(line.uid);
+    line.seal = envelope.and_then(|envelope| envelope.seal);
+    line.is_replay = delivery.age == Age::History;
+    if let (Some(names), Content::Payload(Kind::Text)) = (names, content) {
+        let text = String::from_utf8_lossy(&frame.payload);
+        let (name, text) = split_name(&text, envelope, names);
+        line.name = Some(name);
+        return line.compose(text.as_bytes());
     }
-    escape_json_controls(format!("{{{members}}}"))
+    line.compose(&frame.payload)
 }
 
 /// Splits off the name in front of a text: that of its sender if the server tells it, otherwise any of `names`.
@@ -104,13 +75,6 @@ pub(crate) fn timestamp(ts: u64) -> Option<Timestamp> {
     Timestamp::from_microsecond(i64::try_from(ts).ok()?).ok()
 }
 
-/// A JSON string.
-fn quoted(text: &str) -> String {
-    let mut out = String::from('"');
-    escape(text, &mut out);
-    out + "\""
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,7 +93,7 @@ mod tests {
                 joined: None,
             };
             let expected = format!(r#"{{"kind":"text",{expected},"replay":false}}"#);
-            assert_eq!(json(&delivery, None, Some(&names)), expected);
+            assert_eq!(json(&delivery, None, Some(&names)), expected + "\n");
         }
     }
 
@@ -174,9 +138,8 @@ mod tests {
         let expected = "a\\u{1b}[2J\\u{d}\\u{7f}\\u{9b}b\\u{202e}c\td\ne \u{e9}\u{1f44d}";
         assert_eq!(escape_controls(hostile), expected);
         assert_eq!(one_line("a\nb\x1b"), "a\\nb\\u{1b}");
-        assert_eq!(
-            quoted("\"\\\n\u{1}\u{2028}\u{e9}"),
-            "\"\\\"\\\\\\n\\u0001\\u2028\u{e9}\""
-        );
+        let mut escaped = String::new();
+        mles_connection::json::escape("\"\\\n\u{1}\u{2028}\u{e9}", &mut escaped);
+        assert_eq!(escaped, "\\\"\\\\\\n\\u0001\\u2028\u{e9}");
     }
 }

@@ -235,7 +235,7 @@ impl<W: Write> Subscribe<W> {
             Format::Raw => out.write_all(payload),
             Format::Json => {
                 let names = self.history.as_ref().map(|history| &history.names);
-                writeln!(out, "{}", show::json(delivery, envelope, names))
+                out.write_all(show::json(delivery, envelope, names).as_bytes())
             }
             Format::Lines if self.terminal => {
                 let text = String::from_utf8_lossy(payload);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::http::{Head, Health};
 pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use crate::incoming::{IncomingBudget, Reservation};
+pub use crate::json::line::{Content, Layout, Line, write_payload};
 
 /// Lets `wants` choose the requests that go to the web server under
 /// [`has_channels`](crate::pending::AcceptConfig::has_channels). Only the first call counts.
@@ -18,15 +19,6 @@ pub fn set_router(health: &Health, wants: fn(&Head<'_>) -> bool) {
 #[must_use]
 pub fn polled_upload(budget: &IncomingBudget, socket: Arc<TcpStream>) -> Reservation {
     budget.for_polled_upload(socket)
-}
-
-/// Appends the field `sent` to the line of a message that has one (Q5.1).
-pub fn write_sent(sent: Option<mles_sansio::Sent>, out: &mut String) {
-    use std::fmt::Write;
-
-    if let Some(sent) = sent {
-        let _ = write!(out, r#","sent":"{sent}""#);
-    }
 }
 
 /// The budget of a server with a memory limit. Each thread that shares it gets `outboxes` bytes for its outboxes, and

@@ -4,32 +4,13 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use mles_common::io::text::is_display_control;
-use mles_sansio::envelope::Envelope;
-use mles_sansio::feed::Cursor;
 use mles_sansio::history::{IdRange, Stub};
-use mles_sansio::{EntryId, Kind};
 
-use crate::internal::write_sent;
+pub(crate) mod line;
+mod released;
 
-/// Begins the line of a message, up to its field `kind` (Q5.1).
-pub fn begin_message(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
-    out.push('{');
-    write_entry(id, ts, uid, kind, out);
-}
-
-/// The same for a message of a feed (Z4.1).
-pub fn begin_feed_message(
-    (channel, cursor): (&str, Cursor),
-    envelope: &Envelope,
-    kind: Kind,
-    out: &mut String,
-) {
-    out.push_str(r#"{"channel":""#);
-    escape(channel, out);
-    let _ = write!(out, r#"","cursor":"{cursor}","#);
-    write_entry(envelope.id, envelope.ts, &envelope.uid, kind, out);
-    write_sent(envelope.sent, out);
-}
+#[doc(hidden)]
+pub use released::{begin_feed_message, begin_message, end_message};
 
 /// The object that reports a deletion in a feed (Z4.1).
 pub fn write_deletion(channel: &str, ranges: &[IdRange], out: &mut String) {
@@ -39,35 +20,12 @@ pub fn write_deletion(channel: &str, ranges: &[IdRange], out: &mut String) {
     let _ = write!(out, r#"","deleted":[{}]}}"#, ranges.join(","));
 }
 
-fn write_entry(id: EntryId, ts: u64, uid: &str, kind: Kind, out: &mut String) {
-    let _ = write!(out, r#""id":"{id}","time":"{}","uid":""#, time(ts));
-    escape(uid, out);
-    out.push_str(match kind {
-        Kind::Text => r#"","kind":"text""#,
-        Kind::Binary => r#"","kind":"binary""#,
-    });
-}
-
 /// Appends the fields that replace a payload.
 pub fn write_stub(stub: Stub, out: &mut String) {
     let _ = write!(out, r#","size":{}"#, stub.size);
     if stub.is_expired {
         out.push_str(r#","expired":true"#);
     }
-}
-
-/// Ends the line of a message.
-pub fn end_message(is_replay: bool, follows_gap: bool, out: &mut String) {
-    out.push_str(if is_replay {
-        r#","replay":true"#
-    } else {
-        r#","replay":false"#
-    });
-    out.push_str(if follows_gap {
-        ",\"gap\":true}\n"
-    } else {
-        "}\n"
-    });
 }
 
 /// Appends the content of a JSON string. It also escapes characters that are valid in JSON but affect terminals and line

@@ -6,14 +6,13 @@
 
 use std::io;
 
-use data_encoding::BASE64;
 use mles_sansio::envelope::{self, ENVELOPE_MAX, Enveloped};
 use mles_sansio::header::{WATCHER_MARK, announces};
 use mles_sansio::history::{GAP_NOTICE, Stub};
 use mles_sansio::{ConnId, Ending, Event, Frame, HEADER_MAX, Kind, Name};
 
 use crate::byte_queue::ByteQueue;
-use crate::json;
+use crate::json::line::{Content, Layout, Line, write_payload};
 use crate::outbound::FrameSink;
 
 mod feed;
@@ -199,29 +198,18 @@ impl Reader {
         if !self.has_begun {
             return;
         }
-        // A character or a group of three bytes may be incomplete.
-        let done = match kind {
-            Kind::Text => {
-                let text = valid_prefix(&self.payload);
-                json::escape(text, lines);
-                text.len()
-            }
-            Kind::Binary => {
-                let done = self.payload.len() - if is_whole { 0 } else { self.payload.len() % 3 };
-                BASE64.encode_append(&self.payload[..done], lines);
-                done
-            }
-        };
-        self.payload.drain(..done);
+        let used = write_payload(kind, &self.payload, is_whole, lines);
+        self.payload.drain(..used);
         if is_whole {
-            lines.push('"');
-            self.end_line(lines);
+            self.end_line(Content::Payload(kind), lines);
         }
     }
 
-    fn end_line(&mut self, lines: &mut String) {
-        let follows_gap = std::mem::take(&mut self.has_gap);
-        json::end_message(self.stage == Stage::Replay, follows_gap, lines);
+    fn end_line(&mut self, content: Content, lines: &mut String) {
+        let mut line = Line::new(Layout::Http, content);
+        line.is_replay = self.stage == Stage::Replay;
+        line.follows_gap = std::mem::take(&mut self.has_gap);
+        line.end(lines);
         (self.has_begun, self.payload) = (false, Vec::new());
     }
 
@@ -247,14 +235,15 @@ impl Reader {
             .is_empty()
             .then(|| Stub::parse(&whole))
             .flatten();
-        let kind = stub.map_or(kind, |(_, kind)| kind);
-        json::begin_message(envelope.id, envelope.ts, &envelope.uid, kind, lines);
-        crate::internal::write_sent(envelope.sent, lines);
-        if let Some((stub, _)) = stub {
-            json::write_stub(stub, lines);
-            return self.end_line(lines);
+        let content = match stub {
+            Some((stub, kind)) => Content::Stub(kind, stub),
+            None => Content::Payload(kind),
+        };
+        Line::of_envelope(Layout::Http, content, &envelope).begin(lines);
+        if stub.is_some() {
+            return self.end_line(content, lines);
         }
-        self.begin_payload(frame, lines);
+        self.begin_payload(frame);
     }
 
     fn end_replay(&mut self) {
@@ -265,19 +254,9 @@ impl Reader {
     }
 
     /// `frame` contains the part of the payload that has arrived.
-    fn begin_payload(&mut self, frame: Frame, lines: &mut String) {
-        lines.push_str(match frame.kind {
-            Kind::Text => r#","payload":""#,
-            Kind::Binary => r#","base64":""#,
-        });
+    fn begin_payload(&mut self, frame: Frame) {
         (self.has_begun, self.payload) = (true, frame.payload.into());
     }
-}
-
-/// The text of a piece of UTF-8 without its last character, if that is incomplete.
-fn valid_prefix(bytes: &[u8]) -> &str {
-    let before = |error: std::str::Utf8Error| str::from_utf8(&bytes[..error.valid_up_to()]);
-    str::from_utf8(bytes).or_else(before).unwrap_or_default()
 }
 
 struct LineSink<'a, S>(&'a mut Reader, &'a mut S);

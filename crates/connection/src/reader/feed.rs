@@ -6,6 +6,7 @@ use mles_sansio::history::GAP_NOTICE;
 
 use super::{Format, Reader};
 use crate::json;
+use crate::json::line::Line;
 
 impl Reader {
     /// Like [`new`](Self::new), for a header from [`compose_header`](mles_sansio::feed::compose_header).
@@ -26,8 +27,8 @@ impl Reader {
                 envelope,
                 frame,
             }) => {
-                json::begin_feed_message((&channel, cursor), &envelope, frame.kind, lines);
-                self.begin_payload(frame, lines);
+                Line::of_feed(&channel, cursor, &envelope, frame.kind).begin(lines);
+                self.begin_payload(frame);
             }
             Some(Item::Deleted { channel, ranges }) => {
                 json::write_deletion(&channel, &ranges, lines);

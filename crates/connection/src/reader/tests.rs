@@ -1,5 +1,6 @@
 //! Lines are the same wherever frames are cut, and however little the socket takes.
 
+use data_encoding::BASE64;
 use mles_common::websocket::{encode_header, put_close, put_ping};
 use proptest::collection::vec;
 use proptest::prelude::*;

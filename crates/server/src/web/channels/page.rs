@@ -3,13 +3,11 @@
 use std::fmt::{self, Write};
 
 use bytes::Bytes;
-use data_encoding::BASE64;
-use mles_connection::internal::write_sent;
-use mles_connection::json;
+use mles_connection::internal::{Content, Layout, Line, write_payload};
+use mles_sansio::Record;
 use mles_sansio::history::Archived;
 use mles_sansio::internal::PageRequest;
 use mles_sansio::publish::Caller;
-use mles_sansio::{Kind, Record};
 
 use super::Channels;
 use super::query::{self, Before, PageQuery};
@@ -132,46 +130,29 @@ impl fmt::Display for Page {
     }
 }
 
-/// The bytes of a payload that are encoded at once. Base64 needs a multiple of 3.
+/// The bytes of a payload that are encoded at once.
 const PART: usize = 3 << 10;
 
 fn write_line(message: &Archived, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
-    let (record, payload) = (&message.record, &message.record.frame.payload);
+    let frame = &message.record.frame;
     let mut flush = |buffer: &mut String| out.write_str(buffer.drain(..).as_str());
-    json::begin_message(
-        record.id(),
-        record.ts,
-        &record.uid,
-        record.frame.kind,
-        buffer,
-    );
-    write_sent(record.sent, buffer);
-    match (message.stub, record.frame.kind) {
-        (Some(stub), _) => json::write_stub(stub, buffer),
-        (None, Kind::Text) => {
-            buffer.push_str(r#","payload":""#);
-            let text = String::from_utf8_lossy(payload);
-            let mut rest = &*text;
-            while let Some((part, later)) =
-                (PART..rest.len()).find_map(|end| rest.split_at_checked(end))
-            {
-                json::escape(part, buffer);
-                flush(buffer)?;
-                rest = later;
-            }
-            json::escape(rest, buffer);
-            buffer.push('"');
-        }
-        (None, Kind::Binary) => {
-            buffer.push_str(r#","base64":""#);
-            for part in payload.chunks(PART) {
-                BASE64.encode_append(part, buffer);
-                flush(buffer)?;
-            }
-            buffer.push('"');
-        }
+    let mut line = Line::of_entry(Layout::Http, &message.record);
+    line.sent = message.record.sent;
+    line.is_replay = true;
+    line.follows_gap = message.follows_hole;
+    let mut rest = &frame.payload[..];
+    if let Some(stub) = message.stub {
+        line.content = Content::Stub(frame.kind, stub);
+        rest = &[];
     }
-    json::end_message(true, message.follows_hole, buffer);
+    line.begin(buffer);
+    while rest.len() > PART {
+        let used = write_payload(frame.kind, &rest[..PART], false, buffer);
+        rest = &rest[used..];
+        flush(buffer)?;
+    }
+    write_payload(frame.kind, rest, true, buffer);
+    line.end(buffer);
     flush(buffer)
 }
 

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Age, Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, End, Goodbye,
+    Age, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOutput, End, Goodbye,
+    ServerFeatures,
 };
 use mles_sansio::{Config, ConnId, Event, Frame, Instant, Output, Seed};
 use proptest::prelude::*;
@@ -101,23 +102,23 @@ impl World {
         }
     }
 
-    fn client(&mut self, who: usize, event: ClientEvent) {
+    fn client(&mut self, who: usize, event: impl Into<ClientInput>) {
         let now = self.host.now;
-        let actions: Vec<_> = self.clients[who].handle(now, event).collect();
+        let outputs: Vec<_> = self.clients[who].step(now, event).collect();
         let mut sent = None;
-        for action in actions {
-            match action {
-                ClientAction::Dial { conn } => self.dials[who] = Some(conn),
-                ClientAction::Send { conn, frame } => {
+        for output in outputs {
+            match output {
+                ClientOutput::Dial { conn } => self.dials[who] = Some(conn),
+                ClientOutput::Send { conn, frame } => {
                     sent = Some(conn);
                     self.put(who, Up::Frame(frame));
                 }
-                ClientAction::Close { .. } => self.put(who, Up::Close),
-                ClientAction::Drop { .. } => {
+                ClientOutput::Close { .. } => self.put(who, Up::Close),
+                ClientOutput::Drop { .. } => {
                     self.dials[who] = None;
                     self.ghosts.extend(self.links[who].take());
                 }
-                ClientAction::Deliver(delivery) => {
+                ClientOutput::Deliver { delivery, .. } => {
                     if marks(who) {
                         assert_eq!(delivery.age, self.age, "J2.7: {:?}", delivery.frame);
                     }
@@ -125,12 +126,12 @@ impl World {
                         self.got[who].push(delivery.frame);
                     }
                 }
-                ClientAction::Refused { frame, .. } => {
+                ClientOutput::Refused { frame, .. } => {
                     let text = String::from_utf8(frame.payload.to_vec()).expect("text");
                     assert_eq!(self.sent[who].pop(), Some(text), "back-pressure");
                 }
-                ClientAction::Notice(ClientNotice::Ended(end)) => self.ended[who] = Some(end),
-                ClientAction::Room | ClientAction::Notice(_) => {}
+                ClientOutput::Notice(ClientNotice::Ended(end)) => self.ended[who] = Some(end),
+                ClientOutput::Room | ClientOutput::Notice(_) | _ => {}
             }
         }
         if let Some(conn) = sent {
@@ -152,8 +153,8 @@ impl World {
 
     fn server(&mut self, event: Event) {
         let now = self.host.now.mono;
-        for action in self.host.event(event) {
-            match action {
+        for output in self.host.event(event) {
+            match output {
                 Output::Replay { conn, frames } => {
                     if let Some(link) = self.link(conn) {
                         link.send(frames.iter(), Age::History, now);
@@ -278,10 +279,12 @@ impl World {
             over: false,
         };
         self.links[who] = Some(link);
-        if who != UNTOLD {
-            self.clients[who].server_marks(marks(who));
+        if who == UNTOLD {
+            return self.client(who, ClientEvent::Opened { conn });
         }
-        self.client(who, ClientEvent::Opened { conn });
+        let mut features = ServerFeatures::default();
+        features.marks_live = marks(who);
+        self.client(who, ClientInput::Opened { conn, features });
     }
 
     fn cut(&mut self, who: usize, both: bool) {

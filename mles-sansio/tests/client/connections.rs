@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent, End, Goodbye};
+use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientOutput, End, Goodbye};
 use mles_sansio::{ConnId, Frame, Key, Now, Seed, Violation};
 
 use super::harness::{Run, config, header};
@@ -13,10 +13,10 @@ fn the_header_with_auth() {
     let sent = |config: ClientConfig| {
         let mut client = Client::new(config, &Seed([1; 32])).unwrap();
         let conn = ConnId(0);
-        let _ = client.handle(Now::default(), ClientEvent::Timeout).count();
-        let mut actions = client.handle(Now::default(), ClientEvent::Opened { conn });
-        match actions.next() {
-            Some(ClientAction::Send { frame, .. }) => frame,
+        let _ = client.step(Now::default(), ClientEvent::Timeout).count();
+        let mut outputs = client.step(Now::default(), ClientEvent::Opened { conn });
+        match outputs.next() {
+            Some(ClientOutput::Send { frame, .. }) => frame,
             other => panic!("{other:?}"),
         }
     };
@@ -120,15 +120,13 @@ fn backoff() {
         for number in 0..10 {
             now.mono = now.mono.max(client.next_timeout().unwrap());
             let conn = ConnId(number);
-            let _ = client.handle(now, ClientEvent::Timeout).count();
-            let _ = client.handle(now, ClientEvent::Opened { conn }).count();
+            let _ = client.step(now, ClientEvent::Timeout).count();
+            let _ = client.step(now, ClientEvent::Opened { conn }).count();
             if number == 8 {
                 now.mono = now.mono + Duration::from_secs(30);
             }
             let how = Goodbye::Lost;
-            let _ = client
-                .handle(now, ClientEvent::Closed { conn, how })
-                .count();
+            let _ = client.step(now, ClientEvent::Closed { conn, how }).count();
             delays.push(client.next_timeout().unwrap().since(now.mono));
         }
         delays
@@ -185,7 +183,7 @@ fn failed_dials() {
 #[test]
 fn a_taken_uid_gets_a_suffix() {
     let mut run = Run::new(config());
-    run.client.rename_if_taken();
+    run.set(|options| options.rename_if_taken = true);
     run.opened();
     run.log();
     let name = |run: &Run| run.client.config().uid.to_string();
@@ -216,7 +214,7 @@ fn a_taken_uid_gets_a_suffix() {
 #[test]
 fn no_gap_is_reported_after_a_duplicate() {
     let mut run = Run::new(config());
-    run.client.rename_if_taken();
+    run.set(|options| options.rename_if_taken = true);
     run.opened();
     run.closed(4002);
     run.opened();
@@ -231,7 +229,7 @@ fn no_gap_is_reported_after_a_duplicate() {
 #[test]
 fn messages_of_a_refused_session_are_unsent() {
     let mut run = Run::new(config());
-    run.client.rename_if_taken();
+    run.set(|options| options.rename_if_taken = true);
     run.send_message("done");
     run.opened();
     run.closed(4002);

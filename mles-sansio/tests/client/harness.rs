@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Age, Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, Goodbye,
+    Age, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
+    Goodbye, ServerFeatures,
 };
 use mles_sansio::{ConnId, Frame, Now, Seed};
 
@@ -18,6 +19,11 @@ pub(crate) struct Run {
     pub(crate) mark: Option<Frame>,
     /// The last header that has asked for a mark.
     pub(crate) header: serde_json::Value,
+    /// The connection of each ping that the client has sent.
+    pub(crate) pings: Vec<ConnId>,
+    /// The numbers of the messages that the client has skipped.
+    pub(crate) skipped: Vec<u64>,
+    features: Option<ServerFeatures>,
 }
 
 impl Run {
@@ -29,6 +35,9 @@ impl Run {
             log: Vec::new(),
             mark: None,
             header: serde_json::Value::Null,
+            pings: Vec::new(),
+            skipped: Vec::new(),
+            features: None,
         };
         run.event(ClientEvent::Timeout);
         run
@@ -44,16 +53,27 @@ impl Run {
         run
     }
 
-    pub(crate) fn event(&mut self, event: ClientEvent) {
+    /// What the server announces for the next connections. By default, the client is not told.
+    pub(crate) fn features(&mut self) -> &mut ServerFeatures {
+        self.features.get_or_insert_default()
+    }
+
+    pub(crate) fn set(&mut self, change: impl FnOnce(&mut ClientOptions)) {
+        let mut options = self.client.options();
+        change(&mut options);
+        self.event(options);
+    }
+
+    pub(crate) fn event(&mut self, event: impl Into<ClientInput>) {
         let mut sent = None;
-        let actions: Vec<_> = self.client.handle(self.now, event).collect();
-        for action in actions {
-            let line = match action {
-                ClientAction::Dial { conn } => {
+        let outputs: Vec<_> = self.client.step(self.now, event).collect();
+        for output in outputs {
+            let line = match output {
+                ClientOutput::Dial { conn } => {
                     self.conn = conn;
                     "dial".into()
                 }
-                ClientAction::Send { conn, frame } => {
+                ClientOutput::Send { conn, frame } => {
                     sent = Some(conn);
                     if let Some(mark) = mark(&frame) {
                         self.mark = Some(mark);
@@ -61,9 +81,9 @@ impl Run {
                     }
                     format!("> {}", text(&frame))
                 }
-                ClientAction::Close { .. } => "close".into(),
-                ClientAction::Drop { .. } => "drop".into(),
-                ClientAction::Deliver(delivery) => {
+                ClientOutput::Close { .. } => "close".into(),
+                ClientOutput::Drop { .. } => "drop".into(),
+                ClientOutput::Deliver { delivery, .. } => {
                     let age = match delivery.age {
                         Age::History => "old",
                         Age::Live => "new",
@@ -73,17 +93,26 @@ impl Run {
                         .map_or(text(&delivery.frame), |uid| format!("{uid} joined"));
                     format!("{age} {what}")
                 }
-                ClientAction::Refused { why, .. } => format!("{why:?}"),
-                ClientAction::Room => "room".into(),
-                ClientAction::Notice(ClientNotice::Connected) => continue,
-                ClientAction::Notice(ClientNotice::Waiting { .. }) => "waiting".into(),
-                ClientAction::Notice(ClientNotice::Resumed { gap_possible }) => {
+                ClientOutput::Refused { why, .. } => format!("{why:?}"),
+                ClientOutput::Room => "room".into(),
+                ClientOutput::Notice(ClientNotice::Connected) => continue,
+                ClientOutput::Notice(ClientNotice::Waiting { .. }) => "waiting".into(),
+                ClientOutput::Notice(ClientNotice::Resumed { gap_possible }) => {
                     if gap_possible { "gap" } else { "no gap" }.into()
                 }
-                ClientAction::Notice(ClientNotice::CaughtUp { resent }) => {
+                ClientOutput::Notice(ClientNotice::CaughtUp { resent }) => {
                     format!("resent {resent}")
                 }
-                ClientAction::Notice(ClientNotice::Ended(end)) => format!("{end:?}"),
+                ClientOutput::Notice(ClientNotice::Ended(end)) => format!("{end:?}"),
+                ClientOutput::Ping { conn } => {
+                    self.pings.push(conn);
+                    continue;
+                }
+                ClientOutput::Skipped { number, .. } => {
+                    self.skipped.push(number);
+                    "TooBig".into()
+                }
+                ClientOutput::Advanced(_) | _ => continue,
             };
             self.log.push(line);
         }
@@ -94,7 +123,10 @@ impl Run {
 
     pub(crate) fn opened(&mut self) {
         let conn = self.conn;
-        self.event(ClientEvent::Opened { conn });
+        match self.features {
+            Some(features) => self.event(ClientInput::Opened { conn, features }),
+            None => self.event(ClientEvent::Opened { conn }),
+        }
     }
 
     /// Each word is a frame; `+bob` is the announcement of bob.

@@ -1,14 +1,14 @@
 //! Keep-alive: silence closes a connection, and pongs confirm messages.
 
-use mles_sansio::client::{ClientConfig, ClientEvent};
+use mles_sansio::client::{ClientConfig, ClientEvent, ClientInput};
 
 use super::harness::{Run, config};
 
 /// A client with keep-alive, on a server that marks the end of a replay or not.
 fn watched(marks: bool) -> Run {
     let mut run = Run::new(config());
-    run.client.watch_connections();
-    run.client.server_marks(marks);
+    run.set(|options| options.keep_alive = true);
+    run.features().marks_live = marks;
     run.opened();
     match run.mark.clone() {
         Some(frame) => run.receive(frame),
@@ -21,13 +21,15 @@ fn watched(marks: bool) -> Run {
 /// Sends the ping that is due.
 #[track_caller]
 fn ping(run: &mut Run) {
-    assert_eq!(run.client.take_ping(run.now), Some(run.conn));
-    assert_eq!(run.client.take_ping(run.now), None, "one at a time");
+    assert_eq!(run.pings.pop(), Some(run.conn));
+    assert_eq!(run.pings.pop(), None, "one at a time");
 }
 
 fn pong(run: &mut Run) {
-    let actions = run.client.ponged(run.now, run.conn);
-    assert_eq!(actions.count(), 0);
+    let outputs = run
+        .client
+        .step(run.now, ClientInput::Pong { conn: run.conn });
+    assert_eq!(outputs.count(), 0);
 }
 
 /// M2.4: a pong confirms all messages written before its ping.
@@ -36,7 +38,7 @@ fn a_pong_confirms_messages() {
     let mut run = watched(true);
     run.send_message("a b");
     run.wait(0.9);
-    assert_eq!(run.client.take_ping(run.now), None);
+    assert_eq!(run.pings.pop(), None);
     run.wait(0.1);
     ping(&mut run);
     run.send_message("c");
@@ -66,30 +68,19 @@ fn a_full_queue_is_confirmed_early() {
     assert_eq!(run.client.unconfirmed(), 0);
 }
 
-/// RFC 6455, section 5.5.1: nothing follows the close frame.
-#[test]
-fn no_ping_follows_a_close_frame() {
-    let mut run = watched(true);
-    let messages = ClientConfig::new("", "").queue_messages / 4 + 1;
-    run.send_message(&vec!["x"; messages].join(" "));
-    run.event(ClientEvent::Finish);
-    assert!(run.log().ends_with("close"));
-    assert_eq!(run.client.take_ping(run.now), None);
-}
-
 /// The TCP stack of a hanging server acknowledges data, but the server sends nothing.
 #[test]
 fn silence_closes_a_connection() {
     let mut run = watched(true);
     run.wait(29.0);
-    run.client.received(run.now);
+    run.event(ClientInput::Heard);
     run.wait(29.9);
-    assert_eq!(run.client.take_ping(run.now), None, "it was heard");
+    assert_eq!(run.pings.pop(), None, "it was heard");
     run.wait(0.1);
     ping(&mut run);
     run.wait(20.0);
     // A part of a large message. A pong can't overtake it.
-    run.client.received(run.now);
+    run.event(ClientInput::Heard);
     run.wait(29.9);
     assert_eq!(run.log(), "");
     run.wait(0.1);
@@ -103,14 +94,14 @@ fn servers_that_get_no_pings() {
     let mut run = watched(false);
     run.send_message("a");
     run.wait(600.0);
-    assert_eq!(run.client.take_ping(run.now), None);
+    assert_eq!(run.pings.pop(), None);
     assert_eq!(run.client.unconfirmed(), 1, "it has said nothing since");
-    run.client.received(run.now);
+    run.event(ClientInput::Heard);
     run.wait(0.0);
     assert_eq!(run.client.unconfirmed(), 0);
     for _ in 0..2 {
         run.wait(24.0);
-        run.client.pinged(run.now);
+        run.event(ClientInput::Pinged);
     }
     run.log();
     run.wait(95.9);
@@ -127,7 +118,7 @@ fn a_user_who_does_not_receive_can_still_send() {
     run.wait(1.0);
     ping(&mut run);
     for _ in 0..6 {
-        run.client.reading_paused(run.now);
+        run.event(ClientInput::ReadingPaused);
         run.wait(29.0);
     }
     assert_eq!(run.log(), "> a");

@@ -6,6 +6,7 @@ mod history;
 mod liveness;
 mod own_messages;
 mod position;
+mod released;
 mod replay;
 mod step;
 mod storage;

@@ -1,6 +1,6 @@
 //! Own messages: which are confirmed, sent again, or held back.
 
-use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent, Refusal};
+use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientOutput, Refusal};
 use mles_sansio::{ConnId, Frame, Instant, Now, Seed};
 
 use super::harness::{Run, config};
@@ -69,7 +69,7 @@ fn settled() {
 fn too_big_for_the_server() {
     let mut run = Run::open(config(), "x");
     let mut strict = run.clone();
-    run.client.leave_out_too_big();
+    run.set(|options| options.skip_too_big = true);
     for run in [&mut run, &mut strict] {
         run.send_message("a bbbbbb c dddd e");
         run.closed(1009);
@@ -80,14 +80,14 @@ fn too_big_for_the_server() {
     run.replay("x a");
     run.wait(2.0);
     assert_eq!(run.log(), "no gap, resent 4, TooBig, > c, > dddd, > e");
-    assert_eq!(run.client.take_left_out(), [1]);
+    assert_eq!(std::mem::take(&mut run.skipped), [1]);
     run.closed(1009);
     run.again();
     run.log();
     run.replay("x a c");
     run.wait(2.0);
     assert_eq!(run.log(), "no gap, resent 2, TooBig, > e");
-    assert_eq!(run.client.take_left_out(), [3]);
+    assert_eq!(std::mem::take(&mut run.skipped), [3]);
 }
 
 /// Messages that count as accepted are confirmed by a later replay, or reported at the end.
@@ -209,16 +209,16 @@ fn messages_are_written_in_batches() {
     let (now, conn) = (Now::default(), ConnId(0));
     for _ in 0..1000 {
         let frame = Frame::text("x");
-        let _ = client.handle(now, ClientEvent::Send { frame }).count();
+        let _ = client.step(now, ClientEvent::Send { frame }).count();
     }
-    let _ = client.handle(now, ClientEvent::Timeout).count();
+    let _ = client.step(now, ClientEvent::Timeout).count();
     let mut handed = Vec::new();
     for event in
         std::iter::once(ClientEvent::Opened { conn }).chain(vec![ClientEvent::Written { conn }; 4])
     {
         let sent = client
-            .handle(now, event)
-            .filter(|a| matches!(a, ClientAction::Send { .. }));
+            .step(now, event)
+            .filter(|a| matches!(a, ClientOutput::Send { .. }));
         handed.push(sent.count());
     }
     assert_eq!(handed, [257, 256, 256, 232, 0]);

@@ -93,7 +93,7 @@ fn the_first_frame_of_a_replay_may_be_late() {
 /// A connection to a server that marks the end of a replay, or not.
 fn opened(marks: bool) -> Run {
     let mut run = Run::new(config());
-    run.client.server_marks(marks);
+    run.features().marks_live = marks;
     run.opened();
     assert_eq!(run.mark.is_some(), marks);
     run.log();
@@ -256,7 +256,7 @@ fn equal_messages_of_others() {
 #[test]
 fn a_message_that_was_too_big() {
     let mut run = opened(true);
-    run.client.leave_out_too_big();
+    run.set(|options| options.skip_too_big = true);
     run.replay_and_mark("x");
     run.send_message("a bbbbbb c dddd e");
     for (replay, expected) in [
@@ -348,7 +348,7 @@ fn a_pause_ends_the_replay_of_older_servers() {
     assert!(log.ends_with("old x, resent 0, new x"), "{log}");
     // A few round trips may take longer.
     let mut run = Run::new(config());
-    run.client.server_marks(false);
+    run.features().marks_live = false;
     run.now.mono = run.now.mono + Duration::from_secs(1);
     run.opened();
     run.replay("one");
@@ -364,7 +364,7 @@ fn a_pause_ends_the_replay_of_older_servers() {
 #[test]
 fn long_names_leave_no_room_for_a_mark() {
     let mut run = Run::new(ClientConfig::new("a".repeat(4060), "c"));
-    run.client.server_marks(true);
+    run.features().marks_live = true;
     run.opened();
     assert_eq!((run.log().as_str(), run.mark), ("dial, > header", None));
 }

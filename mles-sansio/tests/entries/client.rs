@@ -1,6 +1,6 @@
 //! A client against servers whose frames the test writes (E4).
 
-use mles_sansio::client::{ClientConfig, ClientEvent};
+use mles_sansio::client::{ClientConfig, ClientEvent, ClientInput};
 use mles_sansio::{Frame, HEADER_MAX};
 
 use crate::client::harness::{Run, config};
@@ -8,8 +8,8 @@ use crate::client::harness::{Run, config};
 /// A client that has sent its header to a server with entries.
 fn connect(config: ClientConfig) -> Run {
     let mut run = Run::new(config);
-    run.client.server_marks(true);
-    run.client.server_has_entries(true);
+    run.features().marks_live = true;
+    run.features().has_entries = true;
     run.opened();
     run.log.clear();
     run
@@ -42,7 +42,7 @@ impl Run {
     }
 
     fn change_server(&mut self, has_entries: bool) {
-        self.client.server_has_entries(has_entries);
+        self.features().has_entries = has_entries;
         self.reconnect();
     }
 }
@@ -82,26 +82,29 @@ fn a_finishing_client_waits_for_its_receipts() {
 #[test]
 fn a_slowed_client_waits_for_its_receipts_until_the_pong() {
     let mut run = Run::new(config());
-    run.client.server_marks(true);
-    run.client.server_has_entries(true);
-    run.client.watch_connections();
+    run.features().marks_live = true;
+    run.features().has_entries = true;
+    run.set(|options| options.keep_alive = true);
     run.opened();
     run.answer("0");
     run.replay_and_mark("");
     run.send_message("a b");
     run.event(ClientEvent::Finish);
     run.wait(1.0);
-    let conn = run.client.take_ping(run.now).unwrap();
+    let conn = run.pings.pop().unwrap();
     for _ in 0..10 {
         run.wait(24.0);
-        run.client.pinged(run.now);
+        run.event(ClientInput::Pinged);
     }
     run.receipt((1, 1), 1);
     run.wait(24.0);
     assert_eq!(run.log(), "> a, > b");
 
     let mut ignored = run.clone();
-    ignored.client.ponged(ignored.now, conn).for_each(drop);
+    ignored
+        .client
+        .step(ignored.now, ClientInput::Pong { conn })
+        .for_each(drop);
     ignored.wait(2.0);
     assert_eq!(ignored.log(), "close");
 
@@ -152,24 +155,29 @@ fn a_client_that_may_only_read_does_not_succeed() {
 #[test]
 fn a_pong_does_not_replace_a_receipt() {
     let mut run = Run::new(config());
-    run.client.watch_connections();
-    run.client.server_marks(true);
-    run.client.server_has_entries(true);
+    run.set(|options| options.keep_alive = true);
+    run.features().marks_live = true;
+    run.features().has_entries = true;
     run.opened();
     run.answer("0");
     run.send_message("a");
     run.wait(1.0);
-    assert_eq!(run.client.take_ping(run.now), Some(run.conn));
-    assert_eq!(run.client.ponged(run.now, run.conn).count(), 0);
+    assert_eq!(run.pings.pop(), Some(run.conn));
+    assert_eq!(
+        run.client
+            .step(run.now, ClientInput::Pong { conn: run.conn })
+            .count(),
+        0
+    );
     assert_eq!(run.client.accepted(), 0);
     run.wait(10.0);
-    assert_eq!(run.client.take_ping(run.now), None);
+    assert_eq!(run.pings.pop(), None);
 }
 
 #[test]
 fn a_message_that_is_left_out_needs_no_receipt() {
     let mut run = joined();
-    run.client.leave_out_too_big();
+    run.set(|options| options.skip_too_big = true);
     run.send_message("too-big");
     run.event(ClientEvent::Finish);
     run.closed(1009);
@@ -246,7 +254,7 @@ fn a_receipt_from_another_server_skips_no_message() {
     let frame = Frame::text("{\"accepted\":0}\n");
     let batch = run
         .client
-        .handle(run.now, ClientEvent::Frame { conn, frame })
+        .step(run.now, ClientEvent::Frame { conn, frame })
         .count();
     assert!(batch < 299);
     run.receipt((2, 1), 299);
@@ -258,7 +266,7 @@ fn a_receipt_from_another_server_skips_no_message() {
 #[test]
 fn a_message_that_is_left_out_uses_no_number() {
     let mut run = joined();
-    run.client.leave_out_too_big();
+    run.set(|options| options.skip_too_big = true);
     run.send_message("a too-big b c");
     run.closed(1009);
     run.again();
@@ -303,7 +311,7 @@ fn payloads_are_compared_on_the_way_to_a_server_without_entries_and_back() {
 #[test]
 fn a_renamed_client_keeps_its_token_and_its_ids() {
     let mut run = joined();
-    run.client.rename_if_taken();
+    run.set(|options| options.rename_if_taken = true);
     run.enveloped((1, 5), "", "x");
     run.send_message("a b");
     run.reconnect();

@@ -3,9 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent, ClientNotice, Goodbye};
-use mles_sansio::envelope::Envelope;
-use mles_sansio::{ConnId, EntryId, Event, Frame, Seed};
+use mles_sansio::client::{
+    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOutput, Goodbye,
+    ServerFeatures,
+};
+use mles_sansio::{ConnId, EntryId, Event, Frame, Now, Seed};
 
 use super::random_runs::{Run, SECOND};
 use crate::net::{Packet, Party};
@@ -51,12 +53,10 @@ impl User {
         config.patient = true;
         config.backoff_most = Duration::from_secs(1);
         let mut client = Client::new(config, seed).unwrap();
-        client.watch_connections();
-        client.server_marks(true);
-        client.server_has_entries(user != PLAIN);
-        if user < RESENDING_END {
-            client.resend_after_crash();
-        }
+        let mut options = client.options();
+        options.keep_alive = true;
+        options.resend_after_crash = user < RESENDING_END;
+        client.step(Now::default(), options).for_each(drop);
         Self {
             client,
             conn: None,
@@ -148,22 +148,14 @@ impl Run {
         }
         let packet = packets[0].clone();
         self.net.deliver(wire, 0);
-        let now = self.net.now(0);
         match packet {
             Packet::Frame(frame) => {
                 self.check_frame(user, &frame);
-                self.users[user].client.received(now);
+                self.handle(user, ClientInput::Heard);
                 self.handle(user, ClientEvent::Frame { conn, frame });
             }
-            Packet::Ping => self.users[user].client.pinged(now),
-            Packet::Pong => {
-                let actions = self.users[user]
-                    .client
-                    .ponged(now, conn)
-                    .with_envelopes()
-                    .collect();
-                self.execute(user, actions);
-            }
+            Packet::Ping => self.handle(user, ClientInput::Pinged),
+            Packet::Pong => self.handle(user, ClientInput::Pong { conn }),
             Packet::Close(code) => {
                 self.users[user].closed_after = self.users[user].client.accepted();
                 self.closed(user, Goodbye::Close(code));
@@ -179,56 +171,53 @@ impl Run {
         self.handle(user, ClientEvent::Closed { conn: conn.id, how });
     }
 
-    fn handle(&mut self, user: usize, event: ClientEvent) {
-        let actions = self.users[user].client.handle(self.net.now(0), event);
-        let actions = actions.with_envelopes().collect();
-        self.execute(user, actions);
-    }
-
-    fn execute(&mut self, user: usize, actions: Vec<(ClientAction, Option<Envelope>)>) {
+    fn handle(&mut self, user: usize, input: impl Into<ClientInput>) {
+        let outputs = Vec::from_iter(self.users[user].client.step(self.net.now(0), input));
         let mut next = None;
-        for (action, envelope) in actions {
+        for output in outputs {
             let open = &mut self.users[user].conn;
-            match action {
-                ClientAction::Dial { conn } => next = Some(self.dial(user, conn)),
-                ClientAction::Send { conn, frame } => {
+            match output {
+                ClientOutput::Dial { conn } => next = Some(self.dial(user, conn)),
+                ClientOutput::Send { conn, frame } => {
                     self.net
                         .send(open.as_ref().unwrap().client, Packet::Frame(frame));
-                    next = Some(ClientEvent::Written { conn });
+                    next = Some(ClientEvent::Written { conn }.into());
                 }
-                ClientAction::Drop { .. } => self.net.abandon(open.take().unwrap().client),
-                ClientAction::Deliver(delivery) => self.check_delivery(user, &delivery, envelope),
-                ClientAction::Notice(ClientNotice::CaughtUp { .. }) => {
+                ClientOutput::Drop { .. } => self.net.abandon(open.take().unwrap().client),
+                ClientOutput::Deliver { delivery, envelope } => {
+                    self.check_delivery(user, &delivery, envelope)
+                }
+                ClientOutput::Notice(ClientNotice::CaughtUp { .. }) => {
                     open.as_mut().unwrap().is_live = true;
                 }
-                ClientAction::Notice(ClientNotice::Resumed { gap_possible: true }) => {
+                ClientOutput::Notice(ClientNotice::Resumed { gap_possible: true }) => {
                     let view = &mut self.oracle.views[user];
                     view.gaps.push((self.net.time, view.messages.len()));
                 }
-                ClientAction::Notice(ClientNotice::Ended(_))
-                | ClientAction::Close { .. }
-                | ClientAction::Refused { .. } => {
-                    panic!("history {}: user {user}: {action:?}", self.seed)
+                ClientOutput::Notice(ClientNotice::Ended(_))
+                | ClientOutput::Close { .. }
+                | ClientOutput::Refused { .. } => {
+                    panic!("history {}: user {user}: {output:?}", self.seed)
                 }
-                ClientAction::Notice(_) | ClientAction::Room => {}
+                ClientOutput::Ping { .. } => {
+                    self.net.send(open.as_ref().unwrap().client, Packet::Ping)
+                }
+                ClientOutput::Notice(_) | ClientOutput::Room | _ => {}
             }
         }
         if let Some(event) = next {
             self.handle(user, event);
         }
-        let User { client, conn, .. } = &mut self.users[user];
-        if client.take_ping(self.net.now(0)).is_some() {
-            self.net.send(conn.as_ref().unwrap().client, Packet::Ping);
-        }
     }
 
     /// Connects to a random server.
-    fn dial(&mut self, user: usize, conn: ConnId) -> ClientEvent {
+    fn dial(&mut self, user: usize, conn: ConnId) -> ClientInput {
         if self.net.time < self.users[user].away_until {
             return ClientEvent::Failed {
                 conn,
                 lasting: false,
-            };
+            }
+            .into();
         }
         let host = self.draw(self.net.hosts.len());
         let client = self.net.open(host, &user.to_string(), CHANNEL);
@@ -246,6 +235,9 @@ impl Run {
             numbers: BTreeMap::new(),
             available: None,
         });
-        ClientEvent::Opened { conn }
+        let mut features = ServerFeatures::default();
+        features.marks_live = true;
+        features.has_entries = user != PLAIN;
+        ClientInput::Opened { conn, features }
     }
 }

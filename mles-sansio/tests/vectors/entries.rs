@@ -1,6 +1,8 @@
 //! Vectors for entries: what a node sends for a header and a history, and what a client reads.
 
-use mles_sansio::client::{Client, ClientAction, ClientConfig, ClientEvent};
+use mles_sansio::client::{
+    Client, ClientConfig, ClientEvent, ClientInput, ClientOutput, ServerFeatures,
+};
 use mles_sansio::envelope::{self, Envelope, Enveloped};
 use mles_sansio::header::announcement;
 use mles_sansio::{Config, Frame, Kind, Now, Role, Seed};
@@ -150,26 +152,27 @@ fn raised(value: &Value, by: u64) -> Option<String> {
 
 fn dropped(received: &[Value]) -> Value {
     let mut client = Client::new(ClientConfig::new("bob", "garden"), &Seed([1; 32])).unwrap();
-    client.server_marks(true);
-    client.server_has_entries(true);
-    let mut handle = |event| Vec::from_iter(client.handle(Now::default(), event));
-    let Some(ClientAction::Dial { conn }) = handle(ClientEvent::Timeout).pop() else {
+    let mut features = ServerFeatures::default();
+    features.marks_live = true;
+    features.has_entries = true;
+    let mut handle = |event: ClientInput| Vec::from_iter(client.step(Now::default(), event));
+    let Some(ClientOutput::Dial { conn }) = handle(ClientEvent::Timeout.into()).pop() else {
         panic!("the client does not dial");
     };
-    let header = handle(ClientEvent::Opened { conn })
+    let header = handle(ClientInput::Opened { conn, features })
         .into_iter()
-        .find_map(|action| {
-            let ClientAction::Send { frame, .. } = action else {
+        .find_map(|output| {
+            let ClientOutput::Send { frame, .. } = output else {
                 return None;
             };
             serde_json::from_slice::<Value>(&frame.payload).ok()
         });
     let mut delivers = |text: String| {
         let frame = Frame::text(text);
-        let actions = handle(ClientEvent::Frame { conn, frame });
-        actions
+        let outputs = handle(ClientEvent::Frame { conn, frame }.into());
+        outputs
             .iter()
-            .any(|it| matches!(it, ClientAction::Deliver(_)))
+            .any(|it| matches!(it, ClientOutput::Deliver { .. }))
     };
     let header = header.unwrap();
     delivers(text(&header["entries"]).into());

@@ -298,6 +298,7 @@ impl Restore<'_> {
             .cloned()
             .chain([self.history_file()]);
         let mut deletions = Vec::new();
+        let mut used = revive::UsedIds::default();
         for file in BTreeSet::from_iter(files.flat_map(fs::canonicalize)) {
             if let Err(trouble) = redelete::read(&file, &mut deletions) {
                 report.warnings.push(format!(
@@ -305,10 +306,16 @@ impl Restore<'_> {
                     file.display()
                 ));
             }
+            if self.revives_messages
+                && let Err(trouble) = used.read(&file, &deletions)
+            {
+                report.warnings.push(format!(
+"resuming clients may miss revived messages, because '{}' is not fully readable: {trouble}", file.display()));
+            }
         }
         let revived = self
             .revives_messages
-            .then(|| revive::apply(history, &deletions));
+            .then(|| revive::apply(history, &deletions, used));
         let revived = revived.transpose().map_err(at(history))?;
         let repeated = redelete::apply(history, &deletions, retentions).map_err(at(history))?;
         report.notes.push(match (revived, repeated) {

@@ -4,7 +4,10 @@ use super::replicas::wait_for_comparison;
 use super::restores::Machine;
 use super::*;
 
-black_box::shared!(erased_messages_return_on_both_servers);
+black_box::shared!(
+    erased_messages_return_on_both_servers,
+    a_resuming_session_gets_the_older_message_of_a_second_undo
+);
 
 fn contents(server: &Server) -> Vec<Value> {
     pages(server, ADMIN, "family", "")
@@ -89,4 +92,44 @@ fn erased_messages_return_on_both_servers(binary: &Binary) {
     }
     // A backup verifies all rows and files.
     machine.back_up(disk.path());
+}
+
+fn a_resuming_session_gets_the_older_message_of_a_second_undo(binary: &Binary) {
+    let machine = Machine::set_up(binary);
+    let disk = TempDir::new();
+    let keys = fs::read_to_string(machine.path("keys")).unwrap();
+    fs::write(machine.path("keys"), keys + "guests - read family\n").unwrap();
+    let server = machine.start("");
+    let [older, newer, last] =
+        ["older", "newer", "last"].map(|text| post(&server, BOB, "family", text));
+    let backup = machine.back_up(disk.path());
+    let delete_and_undo = |server: Server, id: &str| {
+        assert_eq!(
+            ask(&server, ADMIN, &format!("DELETE family/messages/{id}")).status,
+            204
+        );
+        server.stop().assert_code(0);
+        machine
+            .run(&format!("restore {} --revive-messages", backup.display()))
+            .assert_code(0);
+        machine.start("")
+    };
+
+    let server = delete_and_undo(server, &newer);
+    let revived = column(&contents(&server), "id").remove(1);
+    let server = delete_and_undo(server, &older);
+    let ids = column(&contents(&server), "id");
+    assert_eq!(ids[1], revived);
+
+    let mut session = server.open();
+    let header = serde_json::json!({
+        "uid": "bob", "channel": "family",  "entries": "r3v9Qm2xTz8LwPa7", "sent": 0,
+        "start": 1, "since": format!("{last} {revived}"),
+    });
+    session.send(header.to_string());
+    let [_token, _answer, first] = [(); 3].map(|()| session.recv().into_text().unwrap());
+    assert!(first.ends_with("\nolder"), "{first}");
+
+    let server = delete_and_undo(server, &older);
+    assert_eq!(column(&contents(&server), "id"), ids);
 }

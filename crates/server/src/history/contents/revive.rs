@@ -1,9 +1,9 @@
 //! Gives new ids to the messages of a backup that were deleted after it was made.
 //!
 //! A deleted id stays deleted, on peers and in clients (V9.7). A revived message keeps its number and its time, and
-//! moves to an origin that is derived from its own. It therefore gets the same id in every restore.
+//! moves to an origin that is derived from its own. It therefore gets the same id in a repeated restore.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
@@ -18,14 +18,19 @@ use crate::history::archive::files::{FileId, INLINE_MAX, locate};
 use crate::history::archive::{self, folder_of};
 use crate::history::checksum;
 use crate::history::database::{Trouble, connect, create_tables, deletions, payload_value};
-use crate::history::read::stored;
+use crate::history::read::{read_losses, stored};
 
 /// A text can end with one of these, an id and a bracket (`spec/chat.md`).
 const REFERENCES: [&str; 4] = ["(replies to", "(corrects", "(takes back", "(reacts to"];
 
 /// Moves messages out of the reach of `deletions`, in a verified file that no server uses. Returns their number.
 /// After an error, the file must be discarded.
-pub(crate) fn apply(path: &Path, deletions: &[Deletion]) -> Result<u64, Trouble> {
+pub(crate) fn apply(
+    path: &Path,
+    deletions: &[Deletion],
+    mut used: UsedIds,
+) -> Result<u64, Trouble> {
+    used.read(path, deletions)?;
     let mut own = Vec::new();
     redelete::read(path, &mut own)?;
     let connection = connect(path)?;
@@ -37,6 +42,7 @@ pub(crate) fn apply(path: &Path, deletions: &[Deletion]) -> Result<u64, Trouble>
         folder: folder_of(path),
         deleted_in_backup: DeletedIds::new(&own),
         deleted_now: DeletedIds::new(deletions),
+        used,
         in_window: HashSet::new(),
         count: 0,
     };
@@ -64,6 +70,7 @@ struct Revival<'a> {
     folder: PathBuf,
     deleted_in_backup: DeletedIds,
     deleted_now: DeletedIds,
+    used: UsedIds,
     /// The former ids of the revived messages in the window's table.
     in_window: HashSet<(Name, EntryId)>,
     count: u64,
@@ -187,14 +194,25 @@ impl Revival<'_> {
 
     /// `None` unless the id was deleted after the backup. A message may have been revived and deleted several times.
     fn new_origin(&self, channel: &Name, mut id: EntryId) -> Option<NodeId> {
-        if self.deleted_in_backup.contains(channel, id) {
+        if self.deleted_in_backup.contains(channel, id) || !self.deleted_now.contains(channel, id) {
             return None;
         }
-        let mut origin = None;
-        while self.deleted_now.contains(channel, id) {
-            id = EntryId::new(*origin.insert(successor(id.server)), id.number);
+        loop {
+            let origin = successor(id.server);
+            id = EntryId::new(origin, id.number);
+            if self.is_available(channel, id) {
+                return Some(origin);
+            }
         }
-        origin
+    }
+
+    /// A client that has an id ignores all lower numbers of its origin (E4.1). A message therefore needs an id that it
+    /// already has, or one that its origin has not passed.
+    fn is_available(&self, channel: &Name, id: EntryId) -> bool {
+        match self.used.first_from(channel, id) {
+            Some(used) => used == id && !self.deleted_now.contains(channel, id),
+            None => !self.deleted_now.reaches(channel, id),
+        }
     }
 
     /// The new text of a reply, an edit or a reaction whose target is revived too. Its length stays the same.
@@ -221,6 +239,59 @@ fn successor(server: u64) -> NodeId {
     NodeId(u128::from_be_bytes(*start))
 }
 
+/// Ids of messages, among them all that earlier restores have revived.
+#[derive(Default)]
+pub(crate) struct UsedIds(HashMap<(Name, u64), BTreeSet<u64>>);
+
+impl UsedIds {
+    /// Adds the ids of a file. In the archive, it reads only the origins that deleted messages can move to.
+    pub(crate) fn read(&mut self, path: &Path, deletions: &[Deletion]) -> Result<(), Trouble> {
+        let connection = super::open(path)?;
+        let mut select = connection.prepare(
+            "SELECT name, origin, seq FROM entry JOIN channel ON channel.id = entry.channel",
+        )?;
+        for row in select.query_map([], |row| row.try_into())? {
+            let (name, origin, seq): (String, [u8; 16], i64) = row?;
+            let origin = NodeId(u128::from_be_bytes(origin));
+            self.insert(&name.into(), EntryId::new(origin, seq.cast_unsigned()));
+        }
+        for loss in read_losses(&connection)? {
+            self.insert(&loss.channel, loss.id());
+        }
+        if !archive::exists(&connection)? {
+            return Ok(());
+        }
+        let mut select = connection.prepare("SELECT seq FROM archived WHERE channel = (SELECT id FROM kept WHERE name = ?) AND server = ?")?;
+        for (name, mut server) in DeletedIds::new(deletions).0.into_keys() {
+            loop {
+                server = EntryId::new(successor(server), 0).server;
+                for seq in
+                    select.query_map(params![&*name, server.cast_signed()], |row| row.get(0))?
+                {
+                    let number = i64::cast_unsigned(seq?);
+                    self.insert(&name, EntryId { server, number });
+                }
+                if !self.0.contains_key(&(name.clone(), server)) {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn insert(&mut self, channel: &Name, id: EntryId) {
+        let numbers = self.0.entry((channel.clone(), id.server)).or_default();
+        numbers.insert(id.number);
+    }
+
+    /// This id, or the next higher one of its origin.
+    fn first_from(&self, channel: &Name, id: EntryId) -> Option<EntryId> {
+        let numbers = self.0.get(&(channel.clone(), id.server))?;
+        let number = *numbers.range(id.number..).next()?;
+        Some(EntryId { number, ..id })
+    }
+}
+
 /// For each channel and server, the first number of each range, and the highest number of the ranges up to that one.
 struct DeletedIds(HashMap<(Name, u64), Vec<(u64, u64)>>);
 
@@ -235,6 +306,14 @@ impl DeletedIds {
             ranges.push((range.low, range.high.max(earlier)));
         }
         ids
+    }
+
+    /// Whether this id or a higher one of its origin is deleted.
+    fn reaches(&self, channel: &Name, id: EntryId) -> bool {
+        let ranges = self.0.get(&(channel.clone(), id.server));
+        ranges
+            .and_then(|ranges| ranges.last())
+            .is_some_and(|(_, high)| id.number <= *high)
     }
 
     fn contains(&self, channel: &Name, id: EntryId) -> bool {

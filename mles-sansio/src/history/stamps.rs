@@ -33,6 +33,8 @@ pub(crate) struct Stamps {
     head: u64,
     /// The runs on this store, oldest first. The last one is this run. Empty unless the runtime stores stamps.
     runs: Vec<Run>,
+    /// The servers of the runs since the last fault, oldest first. The store accounts for all of their messages.
+    intact_runs: Vec<u64>,
     /// A reader below this stamp may lack messages of any channel.
     pub(crate) doubted: u64,
     /// The same for single channels.
@@ -99,6 +101,7 @@ impl Stamps {
     pub(crate) fn doubt_all(&mut self) {
         self.head += 1;
         self.doubted = self.head;
+        self.intact_runs.clear();
     }
 
     /// The same for the readers of one channel's messages up to a date.
@@ -117,6 +120,13 @@ impl Stamps {
             self.changes.clear();
             self.doubt_all();
         }
+    }
+
+    /// Whether this server is an earlier run on the store, and no fault has occurred since its start.
+    pub(crate) fn is_intact_run(&self, server: u64) -> bool {
+        self.intact_runs
+            .split_last()
+            .is_some_and(|(_this_run, earlier)| earlier.contains(&server))
     }
 
     /// The first stamp of this run. It belongs to no entry.

@@ -1,12 +1,13 @@
 //! Feeds and watchers resume by the order of arrival (spec: Z3.5, Z3.6, V6.6).
 
-use mles_sansio::Record;
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Output, StoredStamps};
+use mles_sansio::history::{Input, Output, Retention, StoredStamps};
+use mles_sansio::{Record, Seed};
 use serde_json::{Value, json};
 
-use super::harness::{A, B, C, SECOND, Server, erase, id, record};
+use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record};
 use super::store::ROOM;
+use crate::common::World;
 
 fn start(limit: usize) -> Server {
     let mut server = Server::new(limit);
@@ -157,5 +158,28 @@ fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
         forward(&mut server, &records);
         let fields = json!({"watch": 99, "since": id(A, 1), "sent": null});
         assert_eq!(server.replay(fields), replay);
+    }
+}
+
+/// V2.3: the id can be that of an announcement, which no store keeps for long.
+#[test]
+fn an_id_of_an_earlier_run_is_no_gap_unless_that_run_has_crashed() {
+    let first = start(9);
+    let earlier = first.world.node.uid();
+    for (origin, has_crashed, has_gap) in [
+        (earlier, false, false),
+        (earlier, true, true),
+        (A, false, true),
+    ] {
+        let mut alone = config(9);
+        alone.peering.key = None;
+        let mut second = Server::disabled(alone.clone());
+        second.world = World::seeded(alone, &Seed([8; 32]));
+        second.step(enable(Retention::Off));
+        let mut stored = state(&first);
+        stored.is_outdated = has_crashed;
+        second.step(Input::RestoreStamps(stored.into()));
+        let answer = second.answer(json!({"since": id(origin, 1)}));
+        assert_eq!(answer["gap"] == true, has_gap, "{answer}");
     }
 }

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use crate::api::{ConnId, EntryId, NodeId, Record};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::history::log::DeletionLog;
+use crate::history::stamps::Stamps;
 use crate::wire::envelope::Since;
 use crate::wire::header::announces;
 
@@ -12,6 +13,7 @@ use crate::wire::header::announces;
 pub(crate) struct Comparison<'a> {
     pub(crate) channel: &'a Channel,
     pub(crate) deletions: &'a DeletionLog,
+    pub(crate) stamps: &'a Stamps,
     /// This node.
     pub(crate) own: NodeId,
     pub(crate) since: Option<&'a Since>,
@@ -172,7 +174,8 @@ impl Comparison<'_> {
         let (channel, id) = (self.channel, self.since?.first()?);
         let seen = channel.numbers_seen(self.own, id.server);
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
-            || channel.history.losses.iter().any(|mark| mark.id() == id);
+            || channel.history.losses.iter().any(|mark| mark.id() == id)
+            || self.remembers_losses && self.stamps.is_intact_run(id.server);
         let deletion = self.deletions.find(&channel.name, id);
         let is_deleted = deletion
             .is_some_and(|it| it.newest >= channel.archive.known_from || self.remembers_losses);

@@ -29,6 +29,12 @@ impl Stamps {
         for Run { tag, first, last } in self.runs() {
             _ = write!(state, "run {first} {last} {tag}\0");
         }
+        if channels.forgotten.earlier.is_none() {
+            let excess = self.intact_runs.len().saturating_sub(RUNS_MAX);
+            for server in &self.intact_runs[excess..] {
+                _ = write!(state, "intact 0 {server} \0");
+            }
+        }
         for (channel, Change { stamp, ts }) in &self.changes {
             _ = write!(state, "change {stamp} {ts} {channel}\0");
         }
@@ -59,10 +65,13 @@ impl Stamps {
             // The entries are from before there were stamps, and count as one run.
             self.add_run(Cursor::tag(0), 0);
         }
-        self.begin_run(Cursor::tag(EntryId::new(node, 0).server), now);
+        let server = EntryId::new(node, 0).server;
+        self.begin_run(Cursor::tag(server), now);
         if is_outdated {
             self.doubted = self.head;
+            self.intact_runs.clear();
         }
+        self.intact_runs.push(server);
     }
 
     /// A clock that was behind has skipped the stamps of earlier runs, which must not count as this run's.
@@ -97,6 +106,7 @@ impl Stamps {
                 first: stamp,
                 last: number,
             }),
+            "intact" => self.intact_runs.push(number),
             "change" => self.add_change(&rest.into(), Change { stamp, ts: number }),
             "loss" => channels.restore_late_loss(rest, number, stamp),
             _ => return None,

@@ -195,6 +195,7 @@ impl Plan {
         Comparison {
             channel,
             deletions: &cx.deletions,
+            stamps: &cx.stamps,
             own: cx.node_id,
             since: self.since.as_ref(),
             floor: self.floor,

@@ -45,8 +45,6 @@ pub(super) struct Gap {
     pub(super) at: Time,
     /// The number of deliveries before the notice.
     pub(super) place: usize,
-    /// The first id of a member's `since`.
-    pub(super) after: Option<Id>,
 }
 
 impl Reader {
@@ -191,12 +189,11 @@ impl Ledger<'_> {
         self.readers[reader].stubs.push(id);
     }
 
-    pub(crate) fn report_gap(&mut self, reader: usize, at: Time, after: Option<Id>) {
+    pub(crate) fn report_gap(&mut self, reader: usize, at: Time) {
         let reader = &mut self.readers[reader];
         reader.gaps.push(Gap {
             at,
             place: reader.deliveries.len(),
-            after,
         });
     }
 }

@@ -127,7 +127,7 @@ impl<R: Rows> Queries for R {
 /// How far an archive has followed the window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coverage {
-    /// It contains every message of the window that a client may get.
+    /// It contains every message of the window that a client may get, or a hole in its place.
     Complete,
     /// It may lack messages that the window contains or has lost.
     Behind,
@@ -288,25 +288,17 @@ impl<A: Queries> View<A> {
     /// readable messages.
     fn scan_back(&self, before: Position, visit: Visitor<'_>) -> Result<Vec<u64>, A::Error> {
         let floor = self.window.from.max(self.window.expired_before);
-        let is_wanted =
-            |record: &&Record| self.coverage != Coverage::Complete && Position::of(record) < before;
-        let mut in_window = self
-            .window
-            .messages
+        let held = self.perhaps_unarchived(floor)?;
+        let mut in_window = held
             .iter()
             .rev()
-            .filter(is_wanted)
+            .filter(|record| Position::of(record) < before)
             .peekable();
         // This comes first, because the archive may grow meanwhile.
         let mut holes = self.unarchived_losses()?;
         let mut flow = ControlFlow::Continue(());
         if let Some(archive) = &self.archive {
-            let held = self
-                .window
-                .messages
-                .iter()
-                .filter(|_| self.coverage != Coverage::Complete);
-            let held = BTreeSet::from_iter(held.map(|record| record.id()));
+            let held = BTreeSet::from_iter(held.iter().map(|record| record.id()));
             let mut merge = |message: Archived| {
                 let position = Position::of(&message.record);
                 while let Some(record) = in_window.next_if(|record| Position::of(record) > position)
@@ -329,6 +321,17 @@ impl<A: Queries> View<A> {
         }
         holes.retain(|ts| *ts >= floor);
         Ok(holes)
+    }
+
+    /// The window's messages that the archive may lack. A complete archive has all those after its last hole.
+    fn perhaps_unarchived(&self, floor: u64) -> Result<&[Record], A::Error> {
+        let messages = &self.window.messages;
+        let (Some(archive), Coverage::Complete) = (&self.archive, self.coverage) else {
+            return Ok(messages);
+        };
+        let holes = archive.scan_back(Position::END, floor, &mut |_| ControlFlow::Break(()))?;
+        let last_hole = holes.into_iter().max();
+        Ok(&messages[..messages.partition_point(|record| Some(record.ts) <= last_hole)])
     }
 
     /// The times of the window's losses that may not be in the archive.

@@ -13,6 +13,16 @@ other_lints() {
     done
 }
 
+# Dependencies that are vulnerable, unmaintained or yanked. The result can change without a commit.
+advisories() {
+    install_cargo_deny
+    if ! timeout 300 "$deny/bin/cargo-deny" fetch db; then
+        echo "skipped: security advisories, because this machine cannot fetch the RustSec database"
+        return
+    fi
+    "$deny/bin/cargo-deny" --locked check --disable-fetch advisories
+}
+
 # All cases of the core's property tests, and all mutants of the conformance tester.
 property_tests() {
     TEST_PART=${TEST_PART:-1/1} tests --test core --test judge

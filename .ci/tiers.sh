@@ -147,10 +147,7 @@ shipped() {
             return 1
         fi
     done
-    if [ ! -x "$deny/bin/cargo-deny" ]; then
-        micromamba create -y -q -p "$deny" -c conda-forge "cargo-deny=$deny_version" ||
-            build cargo-deny $deny_version --root "$deny"
-    fi
+    install_cargo_deny
     # It also sees to it that tokio, which the ACME library has, comes without its runtime.
     "$deny/bin/cargo-deny" --locked check bans licenses sources
     if cargo tree --locked --package runtime-smol --package runtime-std --edges normal --format '{f}' | grep -w echo; then

@@ -36,6 +36,13 @@ build() { # PACKAGE VERSION [OPTION...]
         cargo install --locked --quiet "$1" --version "$2" "${@:3}"
 }
 
+install_cargo_deny() {
+    if [ ! -x "$deny/bin/cargo-deny" ]; then
+        micromamba create -y -q -p "$deny" -c conda-forge "cargo-deny=$deny_version" ||
+            build cargo-deny $deny_version --root "$deny"
+    fi
+}
+
 # What the ordinary tiers need. The other tiers install their own tools.
 tools() {
     apt python3 python3

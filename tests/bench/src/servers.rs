@@ -16,6 +16,7 @@ pub(crate) use launch::Place;
 
 /// The name of the floor.
 pub(crate) const FLOOR: &str = "floor";
+pub(crate) const BUN: &str = "bun";
 pub(crate) const JETSTREAM: &str = "nats-jetstream";
 pub(crate) const NTFY: &str = "ntfy";
 const NATS_RECEIPTS: &str = "nats-receipts";
@@ -23,6 +24,9 @@ const MOSQUITTO_RECEIPTS: &str = "mosquitto-receipts";
 
 /// The servers of other projects that confirm each message, as `mles-all` does.
 pub(crate) const CONFIRMING: [&str; 4] = [NATS_RECEIPTS, MOSQUITTO_RECEIPTS, JETSTREAM, NTFY];
+
+/// The servers of other projects that only pass messages on, as `mles` does by default.
+pub(crate) const FORWARDING: [&str; 4] = [BUN, "nats-server", "mosquitto", "rabbitmq-server"];
 
 /// It precedes the search path, because RabbitMQ's program of the same name in /usr/sbin would change the user.
 const RABBITMQ_FOLDER: &str = "/usr/lib/rabbitmq/bin";
@@ -41,6 +45,8 @@ enum Kind {
     Everything,
     /// The public server of the same name.
     PublicMles,
+    /// Bun with the script `servers/bun.js`, which serves Mles clients.
+    Bun,
     Nats {
         receipts: bool,
     },
@@ -153,7 +159,9 @@ impl Server {
 
     pub(crate) fn protocol(&self) -> Protocol {
         match self.kind {
-            Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Running(..) => Protocol::Mles,
+            Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Bun | Kind::Running(..) => {
+                Protocol::Mles
+            }
             Kind::Entries => Protocol::Entries,
             Kind::Everything => Protocol::Keys,
             Kind::Ntfy => Protocol::Ntfy,
@@ -215,6 +223,8 @@ pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Mi
     }
     let help = "install ntfy 2.21 or later in the search path".to_owned();
     add(NTFY, in_search_path(NTFY), Kind::Ntfy, help);
+    let help = "npm install --global bun".to_owned();
+    add(BUN, in_search_path(BUN), Kind::Bun, help);
     Ok((servers, missing))
 }
 

@@ -5,16 +5,35 @@ use std::fmt::Write;
 use super::chart::{STYLE, escape};
 use super::table::{short, spread};
 use super::{CaseResult, Results, ServerResult};
-use crate::servers::CONFIRMING;
+use crate::servers::{CONFIRMING, FORWARDING};
 
-/// The server that the chart shows: `mles` with keys, entries and an archive.
-const OURS: &str = "mles-all";
+/// Two bars of the chart: one of our servers, and the best of the others that promise as much.
+struct Comparison {
+    ours: &'static str,
+    label: &'static str,
+    others: &'static [&'static str],
+}
 
-const WIDTH: usize = 840;
+const COMPARISONS: [Comparison; 2] = [
+    Comparison {
+        ours: "mles",
+        label: "mles, defaults",
+        others: &FORWARDING,
+    },
+    Comparison {
+        ours: "mles-all",
+        label: "mles, everything on",
+        others: &CONFIRMING,
+    },
+];
+
+const WIDTH: usize = 880;
 /// Width of the workloads' names, and of the longer bar.
 const NAMES: usize = 390;
 const BARS: f64 = 300.0;
-const ROW: usize = 46;
+/// Height of a bar with its margin, and of the space between two workloads.
+const LINE: usize = 18;
+const GAP: usize = 10;
 
 /// A row for each case, and a column for each server. A cell has the ratio to the case's reference, or else the value.
 pub(crate) fn markdown(results: &Results) -> String {
@@ -40,11 +59,15 @@ pub(crate) fn markdown(results: &Results) -> String {
     out
 }
 
-/// Two bars for each case: this server with everything on, and the best server of another project.
+/// The bars of all [`COMPARISONS`] that were measured, on one scale for each case.
 pub(crate) fn svg(results: &Results) -> String {
     let (mut rows, mut top) = (String::new(), 8);
     for case in &results.cases {
-        let Some(pair) = case.rivals() else {
+        let pairs = COMPARISONS
+            .iter()
+            .filter_map(|comparison| case.rivals(comparison));
+        let bars: Vec<_> = pairs.flatten().collect();
+        let Some(longest) = bars.iter().map(|(_, value)| *value).reduce(f64::max) else {
             continue;
         };
         let (title, unit) = (escape(&case.case.to_string()), case.unit);
@@ -53,18 +76,17 @@ pub(crate) fn svg(results: &Results) -> String {
             rows,
             r#"<text class="title" y="{first}">{title}</text><text class="unit" y="{second}">{unit}</text>"#
         );
-        let longest = pair[0].1.max(pair[1].1);
-        for ((name, value), (class, y)) in pair.into_iter().zip([("bar", top), ("floor", top + 18)])
-        {
+        for ((name, value), class) in bars.into_iter().zip(["bar", "floor"].iter().cycle()) {
             let width = (value / longest * BARS).max(1.0);
-            let (x, baseline, value) = (NAMES as f64 + width + 6.0, y + 13, short(value));
+            let (x, baseline, value) = (NAMES as f64 + width + 6.0, top + 13, short(value));
             let _ = writeln!(
                 rows,
-                r#"<rect class="{class}" x="{NAMES}" y="{y}" width="{width:.1}" height="16"/><text x="{x:.1}" y="{baseline}">{value} {}</text>"#,
+                r#"<rect class="{class}" x="{NAMES}" y="{top}" width="{width:.1}" height="16"/><text x="{x:.1}" y="{baseline}">{value} {}</text>"#,
                 escape(name)
             );
+            top += LINE;
         }
-        top += ROW;
+        top += GAP;
     }
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {top}\" width=\"{WIDTH}\" height=\"{top}\" \
@@ -77,12 +99,13 @@ impl CaseResult {
         self.servers.iter().find(|it| it.name == name)
     }
 
-    /// The names and medians of [`OURS`] and of the best other server that promises as much.
-    fn rivals(&self) -> Option<[(&str, f64); 2]> {
-        let is_other = |server: &&ServerResult| CONFIRMING.contains(&&*server.name);
+    /// The labels and medians of our server and of the best other one.
+    fn rivals(&self, comparison: &Comparison) -> Option<[(&str, f64); 2]> {
+        let is_other = |server: &&ServerResult| comparison.others.contains(&&*server.name);
         let others = self.servers.iter().filter(is_other);
         let others = others.filter_map(|it| Some((&*it.name, it.value?.median)));
         let best = others.min_by(|a, b| a.1.total_cmp(&b.1))?;
-        Some([("mles", self.server(OURS)?.value?.median), best])
+        let ours = self.server(comparison.ours)?.value?.median;
+        Some([(comparison.label, ours), best])
     }
 }

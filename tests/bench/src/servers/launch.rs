@@ -88,6 +88,13 @@ impl Server {
             Kind::PublicMles => {
                 public_mles::prepare(&mut command, address, &place.certificate, &folder)?;
             }
+            Kind::Bun => {
+                fs::write(folder.join("bun.js"), include_str!("bun.js"))?;
+                command.args(["bun.js", &address.port().to_string()]);
+                command.args([chain, key]);
+                // Bun must not upload crash reports.
+                command.env("DO_NOT_TRACK", "1");
+            }
             Kind::Nats { .. } | Kind::JetStream => {
                 let mut settings = format!(
                     "listen: \"127.0.0.1:-1\"\nmax_connections: 100000\nwebsocket {{\n  listen: \"{address}\"\n  \

@@ -255,13 +255,12 @@ mod tests {
     use std::io::Read;
     use std::net::{TcpListener, TcpStream};
 
-    use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
+    use mles_common::tls::client_trust::{Trust, TrustHints, client_config, provider};
     use mles_connection::accept::Listener;
     use mles_connection::admission::Admission;
     use mles_connection::admission::limits::Limits;
     use mles_connection::http::Health;
     use mles_connection::pending::AcceptConfig;
-    use rustls::crypto::ring::default_provider;
     use rustls::server::{ClientHello, ResolvesServerCert};
     use rustls::sign::CertifiedKey;
     use rustls::{ClientConnection, ServerConfig};
@@ -280,7 +279,7 @@ mod tests {
 
     #[test]
     fn a_panic_ends_one_connection() {
-        let tls = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        let tls = ServerConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

@@ -11,12 +11,12 @@ use std::task::{Context, Poll};
 use std::time::SystemTime;
 
 use futures_rustls::{TlsConnector, client};
+use mles_common::tls::client_trust::provider;
 use mles_connection::batch::Batch;
 use mles_sansio::{Ending, Event};
 use mles_server::config::Config;
 use mles_server::tls;
 use mles_server::tls::self_signed::local_certificate;
-use rustls::crypto::ring::default_provider;
 use rustls::{ClientConfig, RootCertStore};
 use smol::{Async, LocalExecutor, Task};
 
@@ -104,7 +104,7 @@ async fn session<'a>(
     let (identity, _) = local_certificate(None, SystemTime::now(), None, &[]).unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(identity.certificate().clone()).unwrap();
-    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let config = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_root_certificates(roots)

@@ -4,13 +4,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::{fs, io, path::Path};
 
+use clap::ValueEnum;
+use mles_common::tls::client_trust::provider;
 use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::version::TLS13;
-use rustls::{CipherSuite, ClientConfig, DigitallySignedStruct, ServerConfig, SignatureScheme};
+use rustls::{
+    CipherSuite, ClientConfig, DigitallySignedStruct, NamedGroup, ServerConfig, SignatureScheme,
+};
+use serde::Serialize;
 
 /// The name in the certificate.
 pub(crate) const NAME: &str = "localhost";
@@ -43,7 +48,7 @@ impl Certificate {
     pub(crate) fn server_config(&self) -> io::Result<Arc<ServerConfig>> {
         let chain = CertificateDer::from_pem_file(&self.chain).map_err(io::Error::other)?;
         let key = PrivateKeyDer::from_pem_file(&self.key).map_err(io::Error::other)?;
-        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = ServerConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&TLS13])
             .and_then(|builder| {
                 builder
@@ -56,10 +61,32 @@ impl Certificate {
     }
 }
 
-/// Settings of the load generator: every handshake is a full one with the same cipher suite, so that all servers have the
-/// same work.
-pub(crate) fn client_config() -> io::Result<Arc<ClientConfig>> {
-    let mut provider = ring::default_provider();
+/// The only key exchange that the load generator offers.
+#[derive(Clone, Copy, Debug, Serialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum KeyExchange {
+    /// Supported by all servers
+    X25519,
+    /// The post-quantum X25519MLKEM768, which browsers prefer
+    Hybrid,
+}
+
+impl KeyExchange {
+    pub(crate) fn group(self) -> NamedGroup {
+        match self {
+            Self::X25519 => NamedGroup::X25519,
+            Self::Hybrid => NamedGroup::X25519MLKEM768,
+        }
+    }
+}
+
+/// Settings of the load generator: every handshake is a full one with the same key exchange and cipher suite, so that all
+/// servers have the same work.
+pub(crate) fn client_config(key_exchange: KeyExchange) -> io::Result<Arc<ClientConfig>> {
+    let mut provider = Arc::unwrap_or_clone(provider());
+    provider
+        .kx_groups
+        .retain(|group| group.name() == key_exchange.group());
     provider
         .cipher_suites
         .retain(|suite| suite.suite() == CipherSuite::TLS13_AES_128_GCM_SHA256);

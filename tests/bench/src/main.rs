@@ -79,7 +79,7 @@ fn compare(options: &Options) -> io::Result<()> {
             core: server_core,
         },
         load_core,
-        config: certificate::client_config()?,
+        config: certificate::client_config(options.key_exchange)?,
         servers,
         options,
     };
@@ -87,6 +87,7 @@ fn compare(options: &Options) -> io::Result<()> {
     eprintln!("This takes about {} min {} s.", seconds / 60, seconds % 60);
     let mut results = Results {
         machine: Machine::this(),
+        key_exchange: options.key_exchange,
         rounds: options.rounds,
         cases: vec![],
     };

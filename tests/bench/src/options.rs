@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
 
+use crate::certificate::KeyExchange;
 use crate::load::Protocol;
 use crate::scenarios::{Case, Joins, Traffic};
-use crate::servers::{FLOOR, Server, search};
+use crate::servers::{BUN, FLOOR, Server, search};
 
 /// Measures the CPU time that publish/subscribe servers need for the same work.
 ///
@@ -57,6 +58,10 @@ pub(crate) struct Options {
     #[arg(long, value_name = "S", default_value_t = 1.5)]
     #[arg(default_value_if("quick", "true", "0.25"))]
     pub(crate) seconds: f64,
+
+    /// The key exchange of all TLS handshakes. A server that lacks it fails.
+    #[arg(long, value_enum, value_name = "NAME", default_value_t = KeyExchange::X25519)]
+    pub(crate) key_exchange: KeyExchange,
 
     /// Folder for the results.
     #[arg(long, value_name = "DIR", default_value = "target/bench")]
@@ -156,7 +161,7 @@ impl Options {
         }
         servers.extend(self.running.iter().cloned());
         if self.quick && self.servers.is_empty() {
-            servers.retain(|server| server.protocol() == Protocol::Mles);
+            servers.retain(|server| server.protocol() == Protocol::Mles && server.name != BUN);
             missing.retain(|(name, _)| matches!(*name, "mles" | "mles-std" | "public-mles"));
         }
         let wanted =

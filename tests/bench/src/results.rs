@@ -9,6 +9,7 @@ use std::{fs, io};
 
 use serde::Serialize;
 
+use crate::certificate::KeyExchange;
 use crate::scenarios::{Case, Sample};
 use crate::servers::FLOOR;
 use crate::stats::Summary;
@@ -18,6 +19,7 @@ use crate::system::Machine;
 #[derive(Debug, Serialize)]
 pub(crate) struct Results {
     pub(crate) machine: Machine,
+    pub(crate) key_exchange: KeyExchange,
     pub(crate) rounds: usize,
     pub(crate) cases: Vec<CaseResult>,
 }

@@ -3,11 +3,11 @@
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
+use crate::tls::classical_provider;
 use crate::{Certificate, DEADLINE, TempDir};
 
 /// Where programs can dial a test, which answers when it wants to.
@@ -51,7 +51,7 @@ impl Site {
         let (tcp, _) = self.listener.accept().unwrap();
         tcp.set_read_timeout(Some(DEADLINE)).unwrap();
         let key = PrivateKeyDer::from_pem_slice(self.certificate.key.as_bytes()).unwrap();
-        let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(classical_provider()))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring::default_provider};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
     ClientConfig, ClientConnection, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
@@ -14,6 +14,13 @@ use rustls::{
 
 /// A TLS connection over TCP.
 pub type Tls = StreamOwned<ClientConnection, TcpStream>;
+
+/// The cryptography of a program without a post-quantum key exchange.
+#[must_use]
+#[expect(deprecated, reason = "such programs must still connect")]
+pub fn classical_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// A configuration that takes any certificate, offers TLS 1.2 and 1.3, and no ALPN.
 #[must_use]
@@ -26,7 +33,7 @@ pub fn config() -> Arc<ClientConfig> {
 pub fn config_of(versions: &[&'static SupportedProtocolVersion], alpn: &[&str]) -> ClientConfig {
     let mut config = builder(versions)
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Anyone(default_provider())))
+        .with_custom_certificate_verifier(Arc::new(Anyone(classical_provider())))
         .with_no_client_auth();
     // A resumed session would show the certificate of an earlier connection.
     config.resumption = rustls::client::Resumption::disabled();
@@ -48,7 +55,7 @@ pub fn config_trusting(certificate: CertificateDer<'static>) -> Arc<ClientConfig
 fn builder(
     versions: &[&'static SupportedProtocolVersion],
 ) -> ConfigBuilder<ClientConfig, WantsVerifier> {
-    ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    ClientConfig::builder_with_provider(Arc::new(classical_provider()))
         .with_protocol_versions(versions)
         .unwrap()
 }

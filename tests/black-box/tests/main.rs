@@ -29,6 +29,7 @@ mod hostile_peer;
 mod hosting;
 mod http;
 mod invited;
+mod key_exchange;
 mod keys;
 mod load;
 mod many_sessions;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
+use mles_key_exchange::internal::X25519MLKEM768;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
@@ -378,9 +379,14 @@ pub fn parse_fingerprint(text: &str) -> Result<[u8; 32], String> {
     }
 }
 
+/// The cryptography of every server and client: ring, with a post-quantum key exchange as the first choice.
+///
 /// The provider is always named: a default one panics if a dependency adds a second provider.
 pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    #[expect(deprecated, reason = "it lacks only the key exchange that we add")]
+    let mut provider = rustls::crypto::ring::default_provider();
+    provider.kx_groups.insert(0, X25519MLKEM768);
+    Arc::new(provider)
 }
 
 /// T1.3

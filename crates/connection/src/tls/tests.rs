@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::time::SystemTime;
 
 use ::ring::aead::{AES_128_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use mles_common::tls::client_trust::provider;
 use mles_server::tls::self_signed::local_certificate;
 use mles_server::tls::{CertificateResolver, server_config, with_resumption};
 use rustls::client::UnbufferedClientConnection;
@@ -82,7 +83,7 @@ impl Ends {
         let (identity, _) = local_certificate(None, SystemTime::now(), None, &[]).unwrap();
         let mut roots = RootCertStore::empty();
         roots.add(identity.certificate().clone()).unwrap();
-        let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[version])
             .unwrap()
             .with_root_certificates(roots)
@@ -238,7 +239,7 @@ fn records_without_data() {
     let (identity, _) = local_certificate(None, SystemTime::now(), None, &[]).unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(identity.certificate().clone()).unwrap();
-    let mut provider = ring::default_provider();
+    let mut provider = Arc::unwrap_or_clone(provider());
     provider.cipher_suites = vec![ring::cipher_suite::TLS13_AES_128_GCM_SHA256];
     let config = ClientConfig::builder_with_provider(Arc::new(provider));
     let config = config.with_protocol_versions(&[&TLS13]).unwrap();

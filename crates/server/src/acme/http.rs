@@ -14,6 +14,7 @@ use http::header::{HeaderValue, RETRY_AFTER, USER_AGENT};
 use http::{Method, Request, Response, StatusCode};
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient, Problem};
 use mles_common::io::thread::lock;
+use mles_common::tls::client_trust::provider;
 use rustls::pki_types::CertificateDer;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
@@ -44,7 +45,7 @@ impl Http {
         let has_roots = !roots.is_empty();
         let tls = TlsConfig::builder()
             .root_certs(RootCerts::Specific(Arc::new(roots)))
-            .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
+            .unversioned_rustls_crypto_provider(provider())
             .build();
         let config = Agent::config_builder()
             .tls_config(tls)

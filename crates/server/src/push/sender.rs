@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::observe::metrics::PushCounters;
+use mles_common::tls::client_trust::provider;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
@@ -192,7 +193,7 @@ fn agent() -> Result<Agent, String> {
     let roots = system.iter().map(|it| Certificate::from_der(it).to_owned());
     let tls = TlsConfig::builder()
         .root_certs(RootCerts::Specific(Arc::new(roots.collect())))
-        .unversioned_rustls_crypto_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .unversioned_rustls_crypto_provider(provider())
         .build();
     let config = Agent::config_builder()
         .tls_config(tls)

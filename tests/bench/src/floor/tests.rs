@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::thread;
 use std::time::Duration;
 
-use crate::certificate::{Certificate, client_config};
+use crate::certificate::{Certificate, KeyExchange, client_config};
 use crate::load::{Clients, Deliveries, Member, Protocol};
 
 fn clients(test: &str) -> Clients {
@@ -17,7 +17,8 @@ fn clients(test: &str) -> Clients {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let addresses = vec![listener.local_addr().unwrap()];
     thread::spawn(move || super::serve(&listener, &config));
-    Clients::new(addresses, Protocol::Mles, client_config().unwrap()).unwrap()
+    let config = client_config(KeyExchange::Hybrid).unwrap();
+    Clients::new(addresses, Protocol::Mles, config).unwrap()
 }
 
 #[test]

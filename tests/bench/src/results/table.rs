@@ -35,8 +35,11 @@ pub(crate) fn markdown(results: &Results) -> String {
     let _ = writeln!(
         out,
         "Medians of {} rounds, with the smallest and the largest value. In a disturbed round, others took more than 2 % of \
-         the CPU time. {}, Linux {}.",
-        results.rounds, machine.processor, machine.kernel
+         the CPU time. {}, Linux {}, key exchange {:?}.",
+        results.rounds,
+        machine.processor,
+        machine.kernel,
+        results.key_exchange.group()
     );
     for case in &results.cases {
         let _ = write!(

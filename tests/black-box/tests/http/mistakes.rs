@@ -175,7 +175,7 @@ fn an_incompatible_tls_client_is_logged(binary: &Binary) {
     let server = Server::start(binary, "RUST_LOG=info");
     let provider = CryptoProvider {
         cipher_suites: vec![ring::cipher_suite::TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256],
-        ..ring::default_provider()
+        ..tls::classical_provider()
     };
     let only_rsa = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_protocol_versions(&[&rustls::version::TLS12])

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::ServerConfig;
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::PrivateKeyDer;
 
 use crate::case::{Case, Judged, Stop, client_case, dialer_case, holds};
 use crate::process::{Accepted, Process, broken};
+use crate::wire::classical_provider;
 
 #[derive(Clone, Copy, PartialEq)]
 enum Flaw {
@@ -72,7 +72,7 @@ fn prepare(process: &mut Process, flaw: Flaw) -> Result<ServerConfig, Box<dyn Er
     };
     let chain = vec![params.signed_by(&key, issuer)?.der().clone()];
     Ok(
-        ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        ServerConfig::builder_with_provider(Arc::new(classical_provider()))
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
             .with_single_cert(chain, PrivateKeyDer::Pkcs8(key.serialize_der().into()))?,

@@ -7,12 +7,21 @@ use mles_common::io::file::NamedFile;
 use mles_common::tls::trusted_certificates;
 use rcgen::{CertifiedKey, KeyPair};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, ring::default_provider};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{
     ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore, ServerConfig,
     SignatureScheme, SupportedProtocolVersion,
 };
+
+/// The tester's cryptography.
+#[expect(
+    deprecated,
+    reason = "the protocol requires no post-quantum key exchange"
+)]
+pub(crate) fn classical_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// Whose certificates are believed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,13 +44,13 @@ pub fn client_config(
     versions: &[&'static SupportedProtocolVersion],
     alpn: &[&str],
 ) -> Result<ClientConfig, String> {
-    let builder = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+    let builder = ClientConfig::builder_with_provider(Arc::new(classical_provider()))
         .with_protocol_versions(versions)
         .map_err(|error| error.to_string())?;
     let mut config = match trust {
         Trust::Anyone => builder
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Anyone(default_provider())))
+            .with_custom_certificate_verifier(Arc::new(Anyone(classical_provider())))
             .with_no_client_auth(),
         Trust::System => {
             let mut roots = RootCertStore::empty();
@@ -82,7 +91,7 @@ pub fn server_config(
     let pair = IDENTITY.as_ref();
     let pair = pair.map_err(|error| Error::General(error.to_string()))?;
     let key = PrivateKeyDer::Pkcs8(pair.signing_key.serialize_der().into());
-    let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(classical_provider()))
         .with_protocol_versions(versions)?
         .with_no_client_auth()
         .with_single_cert(vec![pair.cert.der().clone()], key)?;

@@ -1,3 +1,4 @@
+use mles_common::tls::client_trust::provider;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ResolvesServerCertUsingSni;
@@ -48,8 +49,7 @@ impl ServerCertVerifier for Anyone {
 
 /// The certificate that a client with these protocols gets.
 fn shown(config: &Arc<ServerConfig>, protocols: &[&[u8]]) -> Result<Vec<u8>, Error> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let mut client = ClientConfig::builder_with_provider(provider)
+    let mut client = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Anyone))
@@ -74,13 +74,13 @@ fn shown(config: &Arc<ServerConfig>, protocols: &[&[u8]]) -> Result<Vec<u8>, Err
 
 #[test]
 fn only_the_authority_gets_the_certificate_of_the_challenge() {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut usual = ResolvesServerCertUsingSni::new();
     let made = rcgen::generate_simple_self_signed(["a.example.org".to_owned()]).unwrap();
     let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-    let certified = CertifiedKey::from_der(vec![made.cert.der().clone()], key, &provider).unwrap();
+    let certified =
+        CertifiedKey::from_der(vec![made.cert.der().clone()], key, &provider()).unwrap();
     usual.add("a.example.org", certified).unwrap();
-    let mut config = ServerConfig::builder_with_provider(provider)
+    let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()

@@ -1,7 +1,7 @@
 //! Negotiated parameters, and no resumption.
 
 use rustls::client::Resumption;
-use rustls::{HandshakeKind, ProtocolVersion};
+use rustls::{HandshakeKind, NamedGroup, ProtocolVersion};
 
 use super::*;
 
@@ -55,6 +55,22 @@ fn alpn_in_both_versions() {
                 .unwrap();
             assert_eq!(error, Error::NoApplicationProtocol);
         }
+    }
+}
+
+#[test]
+fn only_tls_1_3_uses_the_hybrid_key_exchange() {
+    let (certificate, key) = pair(|_| ());
+    let identity = load(&certificate, &key).unwrap();
+    for (version, group) in [
+        (&TLS12, NamedGroup::X25519),
+        (&TLS13, NamedGroup::X25519MLKEM768),
+    ] {
+        let (client, _) = handshake(client(&identity, version, &[]), server(&identity)).unwrap();
+        assert_eq!(
+            client.negotiated_key_exchange_group().unwrap().name(),
+            group
+        );
     }
 }
 

@@ -12,7 +12,7 @@ use rustls::server::{ServerConnectionData, UnbufferedServerConnection};
 use rustls::unbuffered::{
     ConnectionState, EncodeError, EncryptError, InsufficientSizeError, WriteTraffic,
 };
-use rustls::{ProtocolVersion, ServerConfig};
+use rustls::{InvalidMessage, ProtocolVersion, ServerConfig};
 
 use crate::byte_queue::ByteQueue;
 use crate::upgrade::TLS_BUFFER;
@@ -23,13 +23,16 @@ use crate::upgrade::TLS_BUFFER;
 /// ready.
 pub struct ServerTls {
     connection: UnbufferedServerConnection,
-    /// The start of a record.
+    /// The start of a record, or the first records of a handshake message. rustls keeps positions in these bytes, and
+    /// panics if a call omits them.
     received: Vec<u8>,
     /// For the reader.
     plaintext: ByteQueue,
     /// Records for the socket.
     unsent: ByteQueue,
     has_ended: bool,
+    /// After an error, `received` is lost, so rustls must not process anything more.
+    has_failed: bool,
     /// Bytes from the socket that were not reported yet.
     new_bytes: usize,
 }
@@ -46,6 +49,7 @@ impl ServerTls {
             plaintext: ByteQueue::default(),
             unsent: ByteQueue::default(),
             has_ended: false,
+            has_failed: false,
             new_bytes: 0,
         })
     }
@@ -147,6 +151,9 @@ impl ServerTls {
     /// # Errors
     /// The other end made a mistake. [Send](Self::flush) it the alert, if possible.
     pub fn receive(&mut self, bytes: &mut [u8]) -> io::Result<()> {
+        if self.has_failed {
+            return Err(ErrorKind::InvalidData.into());
+        }
         let mut joined = std::mem::take(&mut self.received);
         let bytes = match joined.is_empty() {
             true => bytes,
@@ -155,7 +162,9 @@ impl ServerTls {
                 &mut joined
             }
         };
-        let done = self.process(bytes)?;
+        let done = self
+            .process(bytes)
+            .inspect_err(|_| self.has_failed = true)?;
         self.received.extend_from_slice(&bytes[done..]);
         Ok(())
     }
@@ -177,6 +186,7 @@ impl ServerTls {
 
     /// Processes all complete records, and returns their size.
     fn process(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
+        let length = bytes.len();
         let mut done = 0;
         loop {
             let status = self.connection.process_tls_records(&mut bytes[done..]);
@@ -195,11 +205,15 @@ impl ServerTls {
                 }
                 Ok(ConnectionState::TransmitTlsData(sent)) => sent.done(),
                 Ok(ConnectionState::PeerClosed) => self.has_ended = true,
+                Ok(_) if length - done > INCOMPLETE_MAX => {
+                    return Err(invalid(InvalidMessage::HandshakePayloadTooLarge.into()));
+                }
                 Ok(_) => return Ok(done),
                 Err(error) => {
-                    // The alert may come behind other messages.
-                    while let Ok(ConnectionState::EncodeTlsData(mut message)) =
-                        self.connection.process_tls_records(&mut []).state
+                    // The alert may come behind other messages. While rustls has output, it ignores its input.
+                    while self.connection.wants_write()
+                        && let Ok(ConnectionState::EncodeTlsData(mut message)) =
+                            self.connection.process_tls_records(&mut []).state
                     {
                         append(&mut self.unsent.bytes, |room| message.encode(room))?;
                     }
@@ -234,7 +248,13 @@ impl ServerTls {
         records: &mut Records,
         write: impl Fn(&mut Traffic<'_>, &mut [u8]) -> Result<usize, EncryptError>,
     ) -> io::Result<()> {
-        let state = self.connection.process_tls_records(&mut []).state;
+        if self.has_failed {
+            return Err(ErrorKind::BrokenPipe.into());
+        }
+        let state = self
+            .connection
+            .process_tls_records(&mut self.received)
+            .state;
         let Ok(ConnectionState::WriteTraffic(mut traffic)) = state else {
             return Err(ErrorKind::BrokenPipe.into());
         };
@@ -313,6 +333,10 @@ impl ServerTls {
 
 /// Bytes for a read from the socket, however little its caller has room for: an incomplete record is copied each time.
 const FILL_MIN: usize = 2048;
+
+/// Limit for the records of an incomplete handshake message. rustls limits only their content, and tiny records are mostly
+/// headers.
+const INCOMPLETE_MAX: usize = 64 * 1024;
 
 /// Bytes that a single read receives without data for its caller. Whoever sends empty records fast enough would never let
 /// it return otherwise. A record has 16 KiB at most.

@@ -232,10 +232,8 @@ fn new_keys() {
     assert_eq!(ends.client_reads().unwrap(), b"answer");
 }
 
-/// Whoever alternates empty records with new keys, and so stays within the limits of rustls, does not keep a read from
-/// returning.
-#[test]
-fn records_without_data() {
+/// A connection after its handshake, whose client can hand out its keys for [`record`].
+fn open_with_keys() -> (UnbufferedClientConnection, Wire, ServerTls) {
     let (identity, _) = local_certificate(None, SystemTime::now(), None, &[]).unwrap();
     let mut roots = RootCertStore::empty();
     roots.add(identity.certificate().clone()).unwrap();
@@ -267,7 +265,14 @@ fn records_without_data() {
         wire.to_client.drain(..done);
     }
     server.handshake(&mut wire).unwrap();
+    (client, wire, server)
+}
 
+/// Whoever alternates empty records with new keys, and so stays within the limits of rustls, does not keep a read from
+/// returning.
+#[test]
+fn records_without_data() {
+    let (client, mut wire, mut server) = open_with_keys();
     let (secrets, mut keys) = client.dangerous_into_kernel_connection().unwrap();
     let (mut number, mut secret) = secrets.tx;
     for _ in 0..WITHOUT_DATA_MAX {
@@ -280,6 +285,51 @@ fn records_without_data() {
     let error = server.read(&mut wire, &mut [0; 4096]).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Interrupted);
     assert!(before - wire.to_server.len() < 2 * WITHOUT_DATA_MAX);
+}
+
+#[test]
+fn the_server_can_write_between_two_records_of_a_key_update() {
+    let (client, mut wire, mut server) = open_with_keys();
+    let (secrets, mut keys) = client.dangerous_into_kernel_connection().unwrap();
+    let (number, secret) = secrets.tx;
+    let mut start = record(&secret, number, HANDSHAKE, &[24, 0, 0, 1]);
+    let mut end = record(&secret, number + 1, HANDSHAKE, &[0]);
+    server.receive(&mut start).unwrap();
+    assert_eq!(server.write(&mut wire, b"between").unwrap(), 7);
+    server.receive(&mut end).unwrap();
+
+    let (number, secret) = keys.update_tx_secret().unwrap();
+    let mut data = record(&secret, number, APPLICATION_DATA, b"after");
+    server.receive(&mut data).unwrap();
+    assert_eq!(server.plaintext.rest(), b"after");
+}
+
+/// A server that has the first record of a hello of 60,000 bytes.
+fn within_a_hello() -> ServerTls {
+    let mut server = Ends::new(&TLS13, usize::MAX).server;
+    let mut start = [HANDSHAKE, 3, 1, 0, 4, 1, 0, 0xea, 0x60];
+    server.receive(&mut start).unwrap();
+    server
+}
+
+#[test]
+fn a_wrong_record_within_a_hello_ends_the_connection() {
+    for mut wrong in [[APPLICATION_DATA, 3, 3, 0, 1, 0], [0xff; 6]] {
+        let mut server = within_a_hello();
+        let error = server.receive(&mut wrong).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::InvalidData);
+        server.receive(&mut [0]).unwrap_err();
+        server.write(&mut Vec::new(), b"more").unwrap_err();
+    }
+}
+
+#[test]
+fn a_hello_in_tiny_records_has_limited_memory() {
+    let mut server = within_a_hello();
+    let records = || [HANDSHAKE, 3, 1, 0, 1, 0].repeat(INCOMPLETE_MAX / 10);
+    server.receive(&mut records()).unwrap();
+    let error = server.receive(&mut records()).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::InvalidData);
 }
 
 const HANDSHAKE: u8 = 22;

@@ -17,66 +17,39 @@
 //!   mechanism.
 //! - **An incomplete file gets nothing new** before that comparison, which is one transaction. After a crash the
 //!   file thus never has a message of a sender without the ones before it, which peers could not fill in (S1.1).
+//!
+//! # Layers
+//!
+//! A module imports only from the rows below its own. `tests/layers.rs` checks that.
+//!
+//! | module | job |
+//! |---|---|
+//! | `stepped` | runs all parts without threads, for the simulator |
+//! | `recorder` | is called by the node's thread, and starts the other threads |
+//! | `handle`, `problems` | are called by HTTP requests and the control socket |
+//! | **`writer`**, **`readers`**, `contents` | write the file, answer queries, and run the offline commands |
+//! | **`file`** | SQLite: tables, transactions, payload files and salvage |
+//! | `queue` | holds what waits for the writer, and wakes it |
+//! | `base`, `config` | shared types and settings |
 
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "the writer's side is not there")
-)]
-mod backlog;
+pub(crate) mod base;
 pub mod config;
-pub(crate) mod counters;
-pub(crate) mod erase;
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "the writer's side is not there")
-)]
-pub(crate) mod health;
-pub(crate) mod latest;
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "the writer's side is not there")
-)]
-pub(crate) mod location;
-pub(crate) mod platform;
-pub(crate) mod progress;
+pub(crate) mod handle;
+mod problems;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
 )]
 mod queue;
-pub(crate) mod reading;
+pub(crate) mod readers;
 mod recorder;
-pub(crate) mod remote;
-pub(crate) mod shared;
-pub(crate) mod submission;
-mod waiter;
 
-#[cfg(feature = "history")]
-pub(crate) mod archive;
-#[cfg(feature = "history")]
-mod checksum;
 #[cfg(feature = "history")]
 pub mod contents;
 #[cfg(feature = "history")]
-mod database;
-#[cfg(feature = "history")]
-mod findings;
-#[cfg(feature = "history")]
-mod flusher;
-#[cfg(feature = "history")]
-pub(crate) mod lock;
-#[cfg(feature = "history")]
-mod policy;
-#[cfg(feature = "history")]
-mod read;
-#[cfg(feature = "history")]
-mod restore;
-#[cfg(feature = "history")]
-pub(crate) mod salvage;
+pub(crate) mod file;
 #[cfg(feature = "history")]
 pub(crate) mod stepped;
-#[cfg(feature = "history")]
-pub(crate) mod wal;
 #[cfg(feature = "history")]
 pub(crate) mod writer;
 

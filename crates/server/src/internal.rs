@@ -9,14 +9,14 @@ pub use crate::cli::shared::{key_file, locked_file, progress, terminal};
 pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::Preview;
 pub use crate::control::preview::has_label;
+pub use crate::history::base::platform::{Platform, Scale};
+pub use crate::history::base::progress::{OnProgress, Progress};
 #[cfg(feature = "history")]
 pub use crate::history::contents::{
     backup::back_up,
     check::{Checked, check},
     forget::forget,
 };
-pub use crate::history::platform::{Platform, Scale};
-pub use crate::history::progress::{OnProgress, Progress};
 #[cfg(feature = "history")]
 pub use crate::history::stepped::{MainLoop, Services, start as start_stepped};
 #[cfg(feature = "history")]
@@ -33,10 +33,10 @@ pub mod fuzz {
     pub use crate::backbone::fuzz::{backbone_record, backbone_stream};
     pub use crate::control::fuzz::control_request;
     #[cfg(feature = "history")]
-    pub use crate::history::archive::files::fuzz::payload_name;
-    pub use crate::history::remote::wire::fuzz::{archive_answer, archive_request};
+    pub use crate::history::file::payloads::fuzz::payload_name;
     #[cfg(feature = "history")]
-    pub use crate::history::salvage::fuzz::{damaged_database, intact_database};
+    pub use crate::history::file::salvage::fuzz::{damaged_database, intact_database};
+    pub use crate::history::readers::remote::wire::fuzz::{archive_answer, archive_request};
     pub use crate::invited::fuzz::{
         replica_copy, replica_invitation, replica_list, replica_message,
     };

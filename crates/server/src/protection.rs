@@ -16,7 +16,7 @@ use mles_sansio::internal::protection::Profile;
 
 use crate::config::Settings;
 use crate::control::NodeHandle;
-use crate::history::counters::HistoryFile;
+use crate::history::base::counters::HistoryFile;
 use crate::inbox::Inbox;
 use crate::program::periodic::{self, Trigger};
 use partners::Partner;

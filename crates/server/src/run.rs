@@ -21,7 +21,7 @@ use crate::config::{Config, Settings, session_budget};
 use crate::control::{ControlService, HttpSenders, NodeHandle, Operator};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
-use crate::history::remote::wire::Signer;
+use crate::history::readers::remote::wire::Signer;
 use crate::inbox::Inbox;
 use crate::invited::follower::Access;
 use crate::invited::{Follower, Replicas};

@@ -13,11 +13,11 @@ use super::bundle::Bundle;
 use super::folder::{self, Daily, FORMAT, HISTORY, MANIFEST, Manifest, PARTIAL, REMOVED};
 use super::record::{Made, Record};
 use crate::config::inventory::Inventory;
+use crate::history::base::location::{folder_of, loss_marks, target};
+use crate::history::base::platform::Machine;
+use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::{Snapshot, sync_folder};
-use crate::history::location::{folder_of, loss_marks, target};
-use crate::history::platform::Machine;
-use crate::history::progress::{OnProgress, Progress};
 
 /// The free space that a backup leaves on the disk of the server's data, in bytes.
 const RESERVE: u64 = 1 << 30;

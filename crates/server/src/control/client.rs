@@ -17,7 +17,7 @@ use super::protocol::{
 use super::rows::{ChannelRow, ClientRow, MessageRow};
 use super::socket_file::{connect, identity, name_for, port_in};
 use super::status::Status;
-use crate::history::progress::OnProgress;
+use crate::history::base::progress::OnProgress;
 
 /// Where a command looks for the server.
 #[derive(Clone, Debug, PartialEq, Eq)]

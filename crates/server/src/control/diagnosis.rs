@@ -19,7 +19,7 @@ use super::status::{
     ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, KeyStatus,
     PeerStatus, Problem, PushStatus, Status,
 };
-use crate::history::location::{directory_of, folder_of};
+use crate::history::base::location::{directory_of, folder_of};
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::observe::refusals::Cause;

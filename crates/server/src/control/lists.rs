@@ -13,8 +13,8 @@ use mles_sansio::{Kind, Name, Source};
 use super::http_senders::HttpSender;
 use super::operator::Operator;
 use super::rows::{ChannelRow, ClientRow, MessageRow};
-use crate::history::erase::Filter as MessageSelection;
-use crate::history::latest::Attributed;
+use crate::history::base::selection::Filter as MessageSelection;
+use crate::history::handle::latest::Attributed;
 
 /// The rows that the node copies at once.
 const PART: usize = 1000;

@@ -21,9 +21,10 @@ use super::node::NodeHandle;
 use super::protocol::{BLOCK_MAX, ClientFilter, Reply, Request};
 use super::requests::{self, Backend};
 use crate::config::Settings;
-use crate::history::erase::{self, Count, Erased, Eraser};
-use crate::history::progress::OnProgress;
-use crate::history::shared::History;
+use crate::history::base::progress::OnProgress;
+use crate::history::base::selection::{self, Count};
+use crate::history::handle::History;
+use crate::history::handle::erase::{Erased, Eraser};
 use crate::observe::metrics::Meter;
 use crate::program::restart::Restarter;
 use crate::program::services::Watchers;
@@ -49,13 +50,13 @@ pub(crate) struct Operator {
 }
 
 impl Backend for Arc<Operator> {
-    fn count(&self, filter: &erase::Filter) -> Result<Count, String> {
+    fn count(&self, filter: &selection::Filter) -> Result<Count, String> {
         Eraser(self.history.clone()).count(filter)
     }
 
     fn erase(
         &self,
-        filter: &erase::Filter,
+        filter: &selection::Filter,
         rewrites: bool,
         progress: OnProgress<'_>,
     ) -> Result<Erased, String> {

@@ -7,7 +7,7 @@ use mles_common::client::secret::could_be_private;
 use super::client::{Client, REPEAT, TIMEOUT};
 use super::protocol::{Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, Request};
 use crate::config::EraseCommand;
-use crate::history::progress::OnProgress;
+use crate::history::base::progress::OnProgress;
 use crate::keys::patterns::wildcard_warning;
 use crate::time;
 

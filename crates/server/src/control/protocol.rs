@@ -62,7 +62,7 @@ pub(crate) enum Request {
 #[serde(default)]
 pub(crate) struct EraseOptions {
     pub(super) skips_rewrite: bool,
-    /// Asks for rows of [`Progress`](crate::history::progress::Progress).
+    /// Asks for rows of [`Progress`](crate::history::base::progress::Progress).
     pub(super) reports_progress: bool,
 }
 

@@ -10,8 +10,9 @@ use super::protocol::{
     Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, Reply, Request, UNSUPPORTED,
     write_line,
 };
-use crate::history::erase::{Count, Erased, Filter};
-use crate::history::progress::{OnProgress, Progress};
+use crate::history::base::progress::{OnProgress, Progress};
+use crate::history::base::selection::{Count, Filter};
+use crate::history::handle::erase::Erased;
 
 /// The parts of the server that do the work. Each connection has a clone, and the methods may block.
 pub(crate) trait Backend: Clone + Send + 'static {

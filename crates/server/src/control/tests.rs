@@ -15,8 +15,9 @@ use super::requests::{Backend, log_line};
 use super::service::{CONNECTIONS_MAX, Control};
 use super::socket_file::CreationLock;
 use super::*;
-use crate::history::erase::{Count, Erased, Filter};
-use crate::history::progress::OnProgress;
+use crate::history::base::progress::OnProgress;
+use crate::history::base::selection::{Count, Filter};
+use crate::history::handle::erase::Erased;
 use crate::test_dir::TestDir;
 
 #[derive(Clone, Default)]

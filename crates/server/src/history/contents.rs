@@ -4,10 +4,11 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use mles_sansio::Entry;
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::OptionalExtension;
 
-use crate::history::database::{Trouble, purge};
-use crate::history::read::{entry, open_to_read};
+use crate::history::file::purge;
+use crate::history::file::tables::window::entry;
+use source::{check_log, find, open, with_path};
 
 mod archived;
 pub(crate) mod backup;
@@ -16,28 +17,10 @@ pub(crate) mod forget;
 pub(crate) mod redelete;
 pub(crate) mod revive;
 pub(crate) mod snapshot;
+mod source;
 
-/// A channel in the file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ChannelSummary {
-    /// Its name.
-    pub name: String,
-    /// Its messages, with the announcements of members.
-    pub messages: u64,
-    /// Bytes of all its payloads.
-    pub bytes: u64,
-    /// The time of the latest message, in microseconds since 1970.
-    pub latest: u64,
-}
-
-/// What was deleted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Forgotten {
-    /// Messages and announcements.
-    pub messages: u64,
-    /// Whether a server is using the file, and so has them in its memory.
-    pub server_runs: bool,
-}
+pub use archived::ChannelSummary;
+pub use forget::Forgotten;
 
 /// All channels, by name.
 ///
@@ -115,39 +98,4 @@ pub fn back_up(path: &Path, copy: &Path) -> Result<(), String> {
 /// The file can't be written, or does not have the channel.
 pub fn forget(path: &Path, channel: &str) -> Result<Forgotten, String> {
     forget::forget(path, channel, &drop)
-}
-
-/// SQLite would show only the messages before the damage, and a change would overwrite the later ones.
-fn check_log(path: &Path) -> Result<(), Trouble> {
-    super::wal::check(path).map_err(|why| {
-        Trouble::Damaged(format!(
-            "{why}; start or restart the server, which salvages the messages"
-        ))
-    })
-}
-
-fn open(path: &Path) -> Result<Connection, Trouble> {
-    let connection = open_to_read(path)?;
-    // A container may have no folder for temporary files.
-    connection.execute_batch("PRAGMA temp_store = MEMORY")?;
-    Ok(connection)
-}
-
-/// The id of a channel in the window's table; `None` if only the archive has it.
-fn find(connection: &Connection, path: &Path, channel: &str) -> Result<Option<i64>, String> {
-    let select = "SELECT id FROM channel WHERE name = ?";
-    let id = connection.query_row(select, [channel], |row| row.get(0));
-    let id = with_path(path, || Ok(id.optional()?))?;
-    if id.is_some() || with_path(path, || archived::channel_id(connection, channel))?.is_some() {
-        return Ok(id);
-    }
-    let path = path.display();
-    Err(format!(
-        "'{path}' has no channel '{channel}': mles history '{path}' lists them"
-    ))
-}
-
-/// Runs `work`, and names the file in its error.
-fn with_path<T>(path: &Path, work: impl FnOnce() -> Result<T, Trouble>) -> Result<T, String> {
-    work().map_err(|trouble| format!("'{}': {trouble}", path.display()))
 }

@@ -5,24 +5,27 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::Node;
-use crate::history::platform::Machine;
-use crate::history::waiter::Waiter;
 use mles_common::io::thread::lock;
 use mles_connection::incoming::IncomingBudget;
 use mles_sansio::history::Backlog as Level;
 use mles_sansio::{BATCH, Name, NodeId, StoredAt};
 
-use crate::history::backlog::{Backlog, WriterState};
+use crate::Node;
+use crate::history::base::changes::{Changes, Stored, applies, correct};
+use crate::history::base::platform::Machine;
 use crate::inbox::Inbox;
 use crate::memory::Budgets;
+use backlog::{Backlog, WriterState};
 use group::Group;
+use waiter::Waiter;
 
+pub(crate) mod backlog;
 mod group;
 mod items;
 mod level;
+pub(crate) mod waiter;
 
-pub(crate) use items::{Batch, Changes, Stored, Waiting, correct};
+pub(crate) use items::{Batch, Waiting};
 
 /// Its mutex is held for moments only: the node never waits for the disk.
 #[derive(Debug, Default)]
@@ -433,7 +436,7 @@ impl State {
             for channel in Vec::from_iter(
                 self.backlog
                     .channels()
-                    .filter(|channel| items::applies(correction, channel))
+                    .filter(|channel| applies(correction, channel))
                     .cloned(),
             ) {
                 self.backlog.retain(&channel, correct);

@@ -5,21 +5,25 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
-use crate::Node;
-use crate::history::platform::Machine;
-use crate::inbox::Inbox;
-use crate::program::startup::Startup;
 use mles_common::io::thread::lock;
 use mles_sansio::history::{
     Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
 };
-use mles_sansio::{Config, DateCorrection, Name, NodeId, Now, Record, silence};
+use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
 
-use crate::history::config::ArchiveSettings;
-use crate::history::queue::{Batch, Queue, Stored};
-use crate::history::remote::RemoteArchive;
-use crate::history::shared::{FileReader, History};
-use crate::history::waiter::{CopyReport, Report, Waiter};
+use crate::Node;
+use crate::history::base::changes::{HOUR, Stored};
+use crate::history::base::platform::Machine;
+use crate::history::handle::History;
+use crate::history::queue::waiter::{CopyReport, Report, Waiter};
+use crate::history::queue::{Batch, Queue};
+use crate::history::readers::FileReader;
+use crate::history::readers::remote::RemoteArchive;
+use crate::inbox::Inbox;
+
+mod start;
+#[cfg(feature = "history")]
+pub(super) mod storage;
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
@@ -73,72 +77,6 @@ impl Drop for WriterHandle {
 }
 
 impl Recorder {
-    /// Restores the history from `--history-file`, and starts the thread that writes it. Call it before anybody can
-    /// connect. The thread sends its messages to `inbox`.
-    ///
-    /// No state of the file is an error: then the log says so, and the server runs without it.
-    ///
-    /// # Errors
-    /// One line that says what to do: this program can't have such a file.
-    pub(crate) fn start(
-        ready: &mut Startup,
-        archive: &ArchiveSettings,
-        inbox: &Inbox,
-    ) -> Result<Self, String> {
-        let Some(address) = &archive.server else {
-            return Self::start_file(ready, archive, inbox);
-        };
-        let remote = RemoteArchive::start(address, &archive.retentions, ready, inbox)?;
-        Ok(Self {
-            remote: Some(remote),
-            ..Self::start_file(ready, &ArchiveSettings::default(), inbox)?
-        })
-    }
-
-    #[cfg_attr(
-        not(feature = "history"),
-        expect(unused_variables, reason = "no writer")
-    )]
-    fn start_file(
-        ready: &mut Startup,
-        archive: &ArchiveSettings,
-        inbox: &Inbox,
-    ) -> Result<Self, String> {
-        let Some(path) = ready.config.history_file.clone() else {
-            // Without stored messages, nothing speaks against the clock.
-            let (trusted, unix) = (Some(TrustedTime::at(0)), Machine::default().unix());
-            ready
-                .node
-                .step(
-                    Now {
-                        unix,
-                        ..Now::default()
-                    },
-                    Input::RestoreTime { trusted, newest: 0 },
-                )
-                .for_each(drop);
-            return Ok(Self::default());
-        };
-        #[cfg(feature = "history")]
-        return crate::history::writer::start(
-            path,
-            archive,
-            &mut ready.node,
-            ready.meter.history_file(),
-            inbox.clone(),
-        )
-        .map(|recorder| Self {
-            inbox: inbox.clone(),
-            ..recorder
-        });
-        #[cfg(not(feature = "history"))]
-        Err(format!(
-            "--history-file '{}': this program was built without SQLite; leave the option out, or build it with the \
-             feature history",
-            path.display()
-        ))
-    }
-
     #[cfg(feature = "history")]
     pub(crate) fn with(writer: WriterHandle) -> Self {
         Self {
@@ -435,9 +373,6 @@ fn is_late(now: Instant, oldest: Option<Instant>, no_warning_before: &mut Option
     }
     warns
 }
-
-/// In microseconds.
-pub(crate) const HOUR: u64 = 60 * 60 * 1_000_000;
 
 /// Messages wait for about a second at most if the disk is fast enough.
 const DELAY_MAX: Duration = Duration::from_secs(5);

@@ -8,20 +8,25 @@ use std::time::Instant;
 
 use mles_connection::instruction::Instruction;
 use mles_sansio::history::{Fetch, Retentions};
-use mles_sansio::internal::{Page, PageRequest};
+use mles_sansio::internal::{Found, Page, PageRequest};
 use mles_sansio::publish::{Caller, Published};
 use mles_sansio::{EntryId, Frame, Now, header};
 
-use super::Recorder;
-use super::archive::readers::Readers;
-use super::config::ArchiveSettings;
-use super::counters::HistoryFile;
-use super::erase::{Eraser, Filter};
-use super::platform::{Machine, Platform};
-use super::queue::Queue;
-use super::reading::Replay;
-use super::shared::{Found, History};
-use super::writer::{Storage, Writer};
+use crate::history::base::counters::HistoryFile;
+use crate::history::base::location::folder_of;
+use crate::history::base::platform::{Machine, Platform};
+use crate::history::base::selection::Filter;
+use crate::history::config::ArchiveSettings;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::salvage::check;
+use crate::history::handle::History;
+use crate::history::handle::erase::Eraser;
+use crate::history::handle::reading::Replay;
+use crate::history::queue::Queue;
+use crate::history::readers::fetches::answer_fetch;
+use crate::history::recorder::Recorder;
+use crate::history::recorder::storage::Storage;
+use crate::history::writer::Writer;
 use crate::{Driver, Inbox, Node, SideEffect};
 
 /// The node's thread.
@@ -39,7 +44,7 @@ pub struct Services {
     history: History,
     counters: Arc<HistoryFile>,
     queue: Arc<Queue>,
-    readers: Arc<Readers>,
+    readers: Arc<ReadPool>,
     fetches: Receiver<Fetch>,
 }
 
@@ -163,8 +168,8 @@ impl Services {
 
     /// Runs the daily check of the file now.
     pub fn check_file(&self) {
-        let folder = super::archive::folder_of(&self.counters.health().path);
-        let _ = super::salvage::check::check(&self.readers, &folder, true, 0); // The readers report every error.
+        let folder = folder_of(&self.counters.health().path);
+        let _ = check::check(&self.readers, &folder, true, 0); // The readers report every error.
     }
 
     /// The node's next request for the archive.
@@ -174,7 +179,7 @@ impl Services {
 
     /// Answers that request.
     pub fn answer(&self, fetch: Fetch) -> mles_sansio::Input {
-        self.readers.answer(fetch, &self.queue).into()
+        answer_fetch(&self.readers, fetch, &self.queue).into()
     }
 
     /// `POST /mles/CHANNEL`. Returns the message and whether the status is 200, or `None` after a refusal.

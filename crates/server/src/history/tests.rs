@@ -7,22 +7,23 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use crate::Node;
-use crate::inbox::{Inbox, Message};
-use crate::observe::metrics::HistoryFile;
 use mles_sansio::{
     Config, ConnId, DateCorrection, Entry, Event, Frame, Input, Now, Output, Role, Seed, Source,
 };
 use rusqlite::Connection;
 use rustix::fs::{FlockOperation, flock};
 
+use crate::Node;
 use crate::history::Recorder;
+use crate::history::base::counters::HistoryFile;
 use crate::history::contents::{back_up, channels, export};
 use crate::history::queue::COST_HIGH;
-use crate::history::restore::open;
+use crate::history::writer::restore::open;
+use crate::inbox::{Inbox, Message};
 
 mod contents;
 mod damage;
+mod layers;
 
 /// A node that one client after the other joins.
 struct Host {
@@ -47,7 +48,7 @@ impl Host {
         inbox.wake_with(move || _ = wake.send(()));
         let counters = Arc::new(HistoryFile::default());
         let settings = crate::history::config::ArchiveSettings::default();
-        let recorder = crate::history::writer::start(
+        let recorder = crate::history::recorder::storage::start(
             path.to_owned(),
             &settings,
             &mut node,

@@ -9,28 +9,30 @@ use mles_common::io::thread::lock;
 use mles_sansio::Config;
 use mles_sansio::history::{Copies, Input};
 
-use crate::history::archive::readers::Readers;
-use crate::history::backlog::{MISSED_MAX, Missed, Turn, WriterState};
+use crate::history::base::changes::{Changes, Missed, Stored, Turn};
+use crate::history::base::counters::HistoryFile;
+use crate::history::base::health::WriteError;
 use crate::history::config::ArchiveSettings;
-use crate::history::database::{Database, Trouble};
-use crate::history::health::WriteError;
-use crate::history::policy::{Operation, Policy};
-use crate::history::queue::{Changes, Queue, Stored, Waiting};
-use crate::history::waiter::{CopyReport, Waiter};
-use crate::observe::metrics::HistoryFile;
+use crate::history::file::database::Database;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::trouble::Trouble;
+use crate::history::queue::backlog::{MISSED_MAX, WriterState};
+use crate::history::queue::waiter::{CopyReport, Waiter};
+use crate::history::queue::{Queue, Waiting};
 use care::Care;
 use complete::{Comparison, Displaced};
 use marks::Marks;
+use policy::{Operation, Policy};
 
 mod care;
 mod complete;
 mod deferral;
 mod log;
 mod marks;
+mod policy;
 mod repair;
-mod start;
-
-pub(crate) use start::{Storage, start};
+pub(super) mod restore;
+pub(super) mod start;
 
 /// The only user of the history file that writes to it.
 #[derive(Debug)]
@@ -41,7 +43,7 @@ pub struct Writer {
     config: Config,
     /// `None` while the file can't be opened.
     database: Option<Database>,
-    readers: Arc<Readers>,
+    readers: Arc<ReadPool>,
     queue: Arc<Queue>,
     counters: Arc<HistoryFile>,
     policy: Policy,

@@ -13,8 +13,8 @@ use rustix::time::ClockId;
 mod exposition;
 mod meter;
 
-pub use crate::history::counters::HistoryFile;
-use crate::history::counters::HistoryFileState;
+pub use crate::history::base::counters::HistoryFile;
+use crate::history::base::counters::HistoryFileState;
 pub use crate::push::counters::PushCounters;
 pub use meter::Meter;
 
@@ -34,7 +34,7 @@ pub struct Snapshot {
     pub(crate) history_limit: u64,
     /// `None` without `--history-file`.
     pub(crate) history_file: Option<HistoryFileState>,
-    pub(crate) storage: Option<crate::history::health::Report>,
+    pub(crate) storage: Option<crate::history::base::health::Report>,
     pub(crate) backups: Option<crate::backup::schedule::Report>,
     pub(crate) protection: Option<crate::protection::Report>,
     /// `None` without `--keys`.

@@ -18,7 +18,7 @@ use mles_common::io::thread::{SERVICE, spawn};
 use mles_connection::admission::Admission;
 
 use crate::control::{NodeHandle, Restarted};
-use crate::history::shared::History;
+use crate::history::handle::History;
 use crate::program::handover::{self, Block, Plan};
 use crate::program::{restart_check, service_manager};
 use crate::run::Stop;

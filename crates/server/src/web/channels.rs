@@ -10,9 +10,9 @@ use std::time::{Duration, SystemTime};
 
 use crate::config::Config;
 use crate::control::HttpSenders;
-use crate::history::reading::Replay;
-use crate::history::remote::wire::{self, Signer};
-use crate::history::shared::History;
+use crate::history::handle::History;
+use crate::history::handle::reading::Replay;
+use crate::history::readers::remote::wire::{self, Signer};
 use crate::inbox::{Arrival, Inbox, Message};
 use crate::invited;
 use mles_common::client::link::Link;

@@ -20,7 +20,7 @@ use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
 use crate::control::{Client, Location};
-use crate::history::lock::Lock;
+use crate::history::file::lock::Lock;
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;

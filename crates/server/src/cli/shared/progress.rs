@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use mles_common::io::thread::lock;
 
 use super::terminal::one_line;
-use crate::history::progress::{OnProgress, Progress};
+use crate::history::base::progress::{OnProgress, Progress};
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 const CLEAR_LINE: &str = "\r\x1b[K";

@@ -4,21 +4,33 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use mles_sansio::history::{Archived, Rows, Scan};
-use mles_sansio::internal::Queries;
+use mles_sansio::history::{Archived, Position, Rows, Scan};
+use mles_sansio::internal::{Found, Queries};
 use mles_sansio::{Entry, EntryId, NodeId};
 use rusqlite::Connection;
 
-use super::ChannelSummary;
-use crate::history::archive::read::{self, Channel};
-use crate::history::archive::{exists, folder_of};
-use crate::history::database::Trouble;
-use crate::history::shared::{Found, Position};
+use crate::history::base::location::folder_of;
+use crate::history::file::archive::read::Channel;
+use crate::history::file::tables::kept::{self, has_archive};
+use crate::history::file::trouble::Trouble;
+
+/// A channel in the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChannelSummary {
+    /// Its name.
+    pub name: String,
+    /// Its messages, with the announcements of members.
+    pub messages: u64,
+    /// Bytes of all its payloads.
+    pub bytes: u64,
+    /// The time of the latest message, in microseconds since 1970.
+    pub latest: u64,
+}
 
 /// The id of a channel in the archive, if the file has one.
 pub(super) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
-    match exists(connection)? {
-        true => read::channel_id(connection, name),
+    match has_archive(connection)? {
+        true => kept::channel_id(connection, name),
         false => Ok(None),
     }
 }
@@ -86,7 +98,7 @@ pub(super) fn list(connection: &Connection, path: &Path) -> Result<Vec<ChannelSu
         add(name.to_owned(), 1, row.bytes, row.ts);
         Ok(())
     })?;
-    if !exists(connection)? {
+    if !has_archive(connection)? {
         return Ok(all.into_values().collect());
     }
     let select = "SELECT name, count(*), sum(octet_length(payload) + ifnull(size * has_file, 0)), max(ts) \

@@ -11,11 +11,12 @@ use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
 use super::snapshot::{Snapshot, sync_folder};
-use super::with_path;
-use crate::history::archive::{self, folder_of};
-use crate::history::database::{Trouble, number};
-use crate::history::location::{directory_of, log_of};
-use crate::history::progress::OnProgress;
+use super::source::{open, with_path};
+use crate::history::base::location::{directory_of, folder_of, log_of};
+use crate::history::base::progress::OnProgress;
+use crate::history::file::sql::number;
+use crate::history::file::tables::kept::has_archive;
+use crate::history::file::trouble::Trouble;
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
 pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec<String>, String> {
@@ -58,10 +59,10 @@ fn refuse_existing(copy: &Path) -> Result<(), String> {
 
 /// A history file that was copied alone would silently give a backup without any photo.
 fn require_payloads(path: &Path) -> Result<(), Trouble> {
-    let original = super::open(path)?;
+    let original = open(path)?;
     let folder = folder_of(path);
     if !folder.try_exists()?
-        && archive::exists(&original)?
+        && has_archive(&original)?
         && number(
             &original,
             "SELECT count(*) FROM archived WHERE has_file = 1",

@@ -8,14 +8,17 @@ use mles_sansio::internal::{Found, Queries};
 use mles_sansio::{Input, Name};
 use rusqlite::Connection;
 
-use super::with_path;
-use crate::history::archive::files::FileId;
-use crate::history::archive::read::Channel;
-use crate::history::archive::{self, folder_of};
-use crate::history::database::{Trouble, number, purge};
-use crate::history::progress::{OnProgress, Progress};
-use crate::history::read;
-use crate::history::salvage::check::check_tombstones;
+use super::source::{check_log, open, with_path};
+use crate::history::base::location::folder_of;
+use crate::history::base::progress::{OnProgress, Progress};
+use crate::history::file::archive::read::Channel;
+use crate::history::file::payloads::FileId;
+use crate::history::file::salvage::check::check_tombstones;
+use crate::history::file::sql::number;
+use crate::history::file::tables::kept::has_archive;
+use crate::history::file::tables::window::Order;
+use crate::history::file::trouble::Trouble;
+use crate::history::file::{purge, read};
 
 /// Limit on the payload files that a report names.
 const NAMED_MAX: usize = 3;
@@ -68,8 +71,8 @@ pub(super) struct LostPayload {
 /// The file can't be opened, or its log is damaged.
 pub fn check(path: &Path, progress: OnProgress<'_>) -> Result<Checked, String> {
     with_path(path, || {
-        super::check_log(path)?;
-        let (connection, folder) = (super::open(path)?, folder_of(path));
+        check_log(path)?;
+        let (connection, folder) = (open(path)?, folder_of(path));
         let Inspection {
             mut checked,
             mut lost,
@@ -106,7 +109,7 @@ impl Inspection {
         inspection.attempt("can't read the history", |inspection| {
             inspection.read_window(connection)
         });
-        if archive::exists(connection)? {
+        if has_archive(connection)? {
             inspection.attempt("can't read the deletions", |_| check_tombstones(connection));
             inspection.attempt("can't read the archive", |inspection| {
                 inspection.read_archive(connection, folder, progress)
@@ -123,7 +126,7 @@ impl Inspection {
     }
 
     fn read_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
-        read::read(connection, read::Order::Written, &mut |input| {
+        read::read(connection, Order::Written, &mut |input| {
             self.checked.recent += u64::from(matches!(input, Input::Restore { .. }));
         })
     }

@@ -7,15 +7,30 @@ use std::time::Duration;
 use mles_sansio::history::{Deletion, IdRange};
 use rusqlite::{Connection, TransactionBehavior, params};
 
-use super::{Forgotten, archived, find, with_path};
-use crate::history::archive::files::{self, locate};
-use crate::history::archive::{folder_of, readers};
-use crate::history::database::purge::{self, Purge};
-use crate::history::database::{Trouble, connect, create_tables, has_tables, identity, vacuum};
-use crate::history::erase::{Filter, REMOVING, REWRITING, SEARCHING, Selection};
-use crate::history::lock::Lock;
-use crate::history::platform::Machine;
-use crate::history::progress::{OnProgress, Progress};
+use super::archived;
+use super::source::{check_log, find, with_path};
+use crate::history::base::location::folder_of;
+use crate::history::base::platform::Machine;
+use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
+use crate::history::base::selection::{Filter, Selection};
+use crate::history::file::connection::{connect, has_tables};
+use crate::history::file::database::identity;
+use crate::history::file::lock::Lock;
+use crate::history::file::payloads::{self, locate};
+use crate::history::file::purge::{self, Purge};
+use crate::history::file::select::select;
+use crate::history::file::tables::create_tables;
+use crate::history::file::trouble::Trouble;
+use crate::history::file::vacuum;
+
+/// What was deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Forgotten {
+    /// Messages and announcements.
+    pub messages: u64,
+    /// Whether a server is using the file, and so has them in its memory.
+    pub server_runs: bool,
+}
 
 /// How long a server may keep the file busy.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -60,7 +75,7 @@ pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Fo
 }
 
 fn open(path: &Path) -> Result<Connection, Trouble> {
-    super::check_log(path)?;
+    check_log(path)?;
     let mut connection = connect(path)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     // A transaction that begins with a read fails at once if the server writes meanwhile.
@@ -98,7 +113,7 @@ impl Job<'_> {
             ..Filter::default()
         };
         let mut selection = Selection::default();
-        readers::select(connection, &folder_of(self.path), &filter, &mut |message| {
+        select(connection, &folder_of(self.path), &filter, &mut |message| {
             selection.add(&filter, &message)
         })?;
         let messages = selection.count().messages;
@@ -194,7 +209,7 @@ impl Job<'_> {
                           AND NOT EXISTS (SELECT 1 FROM hole WHERE channel = ?1)";
             if connection.execute(delete, [kept])? > 0 {
                 // A crash may have left files without rows.
-                files::remove_channel(&folder_of(self.path), kept)?;
+                payloads::remove_channel(&folder_of(self.path), kept)?;
             }
         }
         Ok(())

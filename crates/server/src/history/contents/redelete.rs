@@ -8,19 +8,24 @@ use mles_sansio::history::{self, Deletion, Retentions};
 use mles_sansio::{EntryId, Input};
 use rusqlite::Connection;
 
-use crate::history::archive::files::locate;
-use crate::history::archive::{self, folder_of, tombstones};
-use crate::history::database::purge::Purge;
-use crate::history::database::{Trouble, connect, create_tables};
-use crate::history::platform::Machine;
-use crate::history::read::read_deletions;
-use crate::history::salvage::check::check_tombstones;
-use crate::history::wal;
+use super::source::open;
+use crate::history::base::location::folder_of;
+use crate::history::base::platform::Machine;
+use crate::history::file::archive::tombstones;
+use crate::history::file::connection::connect;
+use crate::history::file::payloads::locate;
+use crate::history::file::purge::Purge;
+use crate::history::file::salvage::check::check_tombstones;
+use crate::history::file::tables::create_tables;
+use crate::history::file::tables::deletions::read_deletions;
+use crate::history::file::tables::kept::has_archive;
+use crate::history::file::trouble::Trouble;
+use crate::history::file::wal;
 
 /// Adds the deletions of a file to `found`. After an error, it has added those that are readable.
 pub(crate) fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
     let log = wal::check(path);
-    let connection = super::open(path)?;
+    let connection = open(path)?;
     let records = read_deletions(&connection, &mut |input| {
         if let Input::History(history::Input::RestoreDeletion(deletion)) = input {
             found.push(deletion);
@@ -88,7 +93,7 @@ fn contains(
         server: range.server,
         number: range.low,
     };
-    if archive::exists(connection)?
+    if has_archive(connection)?
         && let Some(tombstone) = tombstones::find(connection, channel, first)?
     {
         return Ok(tombstone.range.high >= range.high);

@@ -14,11 +14,16 @@ use rusqlite::types::ValueRef::{self, Blob, Integer, Null, Text};
 use rusqlite::{Connection, Row, params};
 
 use super::redelete;
-use crate::history::archive::files::{FileId, INLINE_MAX, locate};
-use crate::history::archive::{self, folder_of};
-use crate::history::checksum;
-use crate::history::database::{Trouble, connect, create_tables, deletions, payload_value};
-use crate::history::read::{read_losses, stored};
+use super::source::open;
+use crate::history::base::location::folder_of;
+use crate::history::file::connection::connect;
+use crate::history::file::payloads::{FileId, INLINE_MAX, locate};
+use crate::history::file::sql::payload_value;
+use crate::history::file::tables::kept::has_archive;
+use crate::history::file::tables::window::stored;
+use crate::history::file::tables::{create_tables, deletions};
+use crate::history::file::trouble::Trouble;
+use crate::history::file::{archive, checksum};
 
 /// A text can end with one of these, an id and a bracket (`spec/chat.md`).
 const REFERENCES: [&str; 4] = ["(replies to", "(corrects", "(takes back", "(reacts to"];
@@ -47,7 +52,7 @@ pub(crate) fn apply(
         count: 0,
     };
     revival.move_window()?;
-    if archive::exists(&connection)? {
+    if has_archive(&connection)? {
         archive::create_tables(&connection)?;
         revival.move_archive()?;
     }
@@ -246,7 +251,7 @@ pub(crate) struct UsedIds(HashMap<(Name, u64), BTreeSet<u64>>);
 impl UsedIds {
     /// Adds the ids of a file. In the archive, it reads only the origins that deleted messages can move to.
     pub(crate) fn read(&mut self, path: &Path, deletions: &[Deletion]) -> Result<(), Trouble> {
-        let connection = super::open(path)?;
+        let connection = open(path)?;
         let mut select = connection.prepare(
             "SELECT name, origin, seq FROM entry JOIN channel ON channel.id = entry.channel",
         )?;
@@ -255,10 +260,10 @@ impl UsedIds {
             let origin = NodeId(u128::from_be_bytes(origin));
             self.insert(&name.into(), EntryId::new(origin, seq.cast_unsigned()));
         }
-        for loss in read_losses(&connection)? {
+        for loss in deletions::read_losses(&connection)? {
             self.insert(&loss.channel, loss.id());
         }
-        if !archive::exists(&connection)? {
+        if !has_archive(&connection)? {
             return Ok(());
         }
         let mut select = connection.prepare("SELECT seq FROM archived WHERE channel = (SELECT id FROM kept WHERE name = ?) AND server = ?")?;

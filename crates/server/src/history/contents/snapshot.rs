@@ -13,15 +13,18 @@ use rusqlite::Connection;
 use rustix::io::Errno;
 
 use super::check::{Checked, Inspection};
-use crate::history::archive::files::unless_missing;
-use crate::history::archive::payload_file::{Flaw, PayloadFile, Verdict};
-use crate::history::archive::{self, folder_of};
-use crate::history::database::{PAGE_SIZE, Trouble, connect, number, vacuum};
-use crate::history::location::{directory_of, lock_of, log_of};
-use crate::history::platform::Machine;
-use crate::history::progress::{OnProgress, Progress};
-use crate::history::salvage::Replacement;
-use crate::history::wal;
+use super::source::open;
+use crate::history::base::location::{directory_of, folder_of, lock_of, log_of};
+use crate::history::base::platform::Machine;
+use crate::history::base::progress::{OnProgress, Progress};
+use crate::history::file::connection::connect;
+use crate::history::file::payload_file::{Flaw, PayloadFile, Verdict};
+use crate::history::file::payloads::unless_missing;
+use crate::history::file::salvage::Replacement;
+use crate::history::file::sql::{PAGE_SIZE, number};
+use crate::history::file::tables::kept::has_archive;
+use crate::history::file::trouble::Trouble;
+use crate::history::file::{vacuum, wal};
 
 /// Limit on the payload files that a report names.
 const NAMED_MAX: usize = 20;
@@ -78,7 +81,7 @@ impl Snapshot<'_> {
     /// Leaves out damaged payloads, but fails if the database is damaged.
     pub(crate) fn write(&self) -> Result<Copied, Trouble> {
         wal::check(self.original)?;
-        let original = super::open(self.original)?;
+        let original = open(self.original)?;
         let size = vacuum::used_bytes(&original)?;
         self.require_room(size)?;
         create_private(self.copy)?;
@@ -137,7 +140,7 @@ impl Snapshot<'_> {
         let database = File::open(self.original)?;
         self.require_room(2 * database.metadata()?.len())?;
         // While this transaction lasts, a server keeps every page that it changes in the log.
-        let reader = super::open(self.original).inspect(|reader| {
+        let reader = open(self.original).inspect(|reader| {
             drop(reader.execute_batch("BEGIN; PRAGMA schema_version"));
         });
         copy_readable(&database, &raw)?;
@@ -164,7 +167,7 @@ impl Snapshot<'_> {
             copy.execute("UPDATE arrival SET last_entry = NULL", [])?;
         }
         let mut copied = Copied::default();
-        if archive::exists(&copy)? {
+        if has_archive(&copy)? {
             let transaction = copy.unchecked_transaction()?;
             copied = self.copy_payloads(&copy, original)?;
             transaction.commit()?;

@@ -1,39 +1,13 @@
 //! What passes through the queue.
 
-use std::collections::{BTreeMap, HashMap};
 use std::sync::mpsc::SyncSender;
 use std::time::Instant;
 
-use mles_sansio::history::{Deletion, IdRange, Loss, TrustedTime};
-use mles_sansio::silence::Watch;
-use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
+use mles_sansio::Name;
+use mles_sansio::history::Deletion;
 
-use crate::history::backlog::Turn;
-use crate::history::waiter::Waiter;
-
-/// Limit on the losses that wait for the file. The windows of the default settings have fewer.
-const LOSSES_MAX: usize = 1 << 18;
-
-/// An entry and its channel.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Stored {
-    pub(crate) channel: Name,
-    pub(crate) record: Record,
-    /// Its place in the order of arrival. A value below the date stands for the date.
-    pub(crate) stamp: u64,
-    /// The first column of the sender's line in the key file.
-    pub(crate) who: Option<Name>,
-}
-
-impl Stored {
-    pub(crate) fn is_announcement(&self) -> bool {
-        header::announces(&self.record.frame, &self.record.uid, &self.channel)
-    }
-
-    pub(crate) fn is_deleted_by(&self, deletion: &Deletion) -> bool {
-        deletion.range.contains(self.record.id()) && self.channel == deletion.channel
-    }
-}
+use super::waiter::Waiter;
+use crate::history::base::changes::{Changes, Stored, Turn};
 
 /// What waits for the writer.
 #[derive(Debug, Default)]
@@ -60,83 +34,9 @@ pub(crate) struct Waiting {
     pub(crate) is_closed: bool,
 }
 
-/// Changes that a list of the window cannot repeat. The writer keeps them until they are committed.
-#[derive(Debug, Default)]
-pub(crate) struct Changes {
-    /// New dates for entries that the writer has taken before.
-    pub(crate) corrections: Vec<DateCorrection>,
-    pub(crate) deletions: Vec<Deletion>,
-    /// Those of the deletions that have come from other servers.
-    pub(crate) deleted_by_peers: Vec<(Name, IdRange)>,
-    /// The number and time of the newest message of each channel and origin that the copy of the window lacks.
-    pub(crate) losses: BTreeMap<(Name, NodeId), (u64, u64)>,
-    /// Messages of other servers that will never reach the archive.
-    pub(crate) holes: Vec<Loss>,
-    /// The new states of silence alarms. `None` ends a watch.
-    pub(crate) watches: HashMap<Name, Option<Watch>>,
-    pub(crate) time: Option<TrustedTime>,
-}
-
-/// Whether a correction concerns a channel.
-pub(super) fn applies(correction: &DateCorrection, channel: &str) -> bool {
-    correction.channel.is_empty() || *correction.channel == *channel
-}
-
 impl Waiting {
     pub(super) fn has_messages(&self) -> bool {
         !self.changes.losses.is_empty() || self.new.iter().any(|stored| !stored.is_announcement())
-    }
-}
-
-impl Changes {
-    pub(super) fn concerns_archive(&self) -> bool {
-        !self.holes.is_empty() || !self.corrections.is_empty()
-    }
-
-    pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
-        let key = (channel, origin);
-        if self.losses.len() < LOSSES_MAX || self.losses.contains_key(&key) {
-            let known = self.losses.entry(key).or_default();
-            *known = match newest.0 > known.0 {
-                true => newest,
-                // A peer can give a loss a date that is too early (V4.6).
-                false => (known.0, known.1.max(newest.1)),
-            };
-        }
-    }
-
-    pub(crate) fn append(&mut self, later: Self) {
-        self.add_corrections(&later.corrections);
-        self.time = later.time.or(self.time);
-        self.deletions.extend(later.deletions);
-        self.deleted_by_peers.extend(later.deleted_by_peers);
-        self.holes.extend(later.holes);
-        self.watches.extend(later.watches);
-        for ((channel, origin), newest) in later.losses {
-            self.add_loss(channel, origin, newest);
-        }
-    }
-
-    /// Also corrects the losses and holes that precede the corrections.
-    pub(crate) fn add_corrections(&mut self, corrections: &[DateCorrection]) {
-        for correction in corrections {
-            for ((channel, _), (_, ts)) in &mut self.losses {
-                correct(correction, channel, ts);
-            }
-            for hole in &mut self.holes {
-                correct(correction, &hole.channel, &mut hole.ts);
-            }
-        }
-        self.corrections.extend_from_slice(corrections);
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
-        !has_lists
-            && self.time.is_none()
-            && self.losses.is_empty()
-            && self.holes.is_empty()
-            && self.watches.is_empty()
     }
 }
 
@@ -156,12 +56,5 @@ impl Batch {
     pub(crate) fn is_empty(&self) -> bool {
         let has_messages = !self.new.is_empty() || !self.kept.is_empty();
         !has_messages && self.changes.is_empty() && self.publishers.is_empty()
-    }
-}
-
-/// Corrects a date of a channel that has not reached the file yet.
-pub(crate) fn correct(correction: &DateCorrection, channel: &str, ts: &mut u64) {
-    if applies(correction, channel) {
-        *ts = correction.apply(*ts);
     }
 }

@@ -1,16 +1,16 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::Node;
+use mles_connection::incoming::IncomingBudget;
+use mles_connection::internal::Arrival;
 use mles_sansio::history::Progress;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
 
-use mles_connection::incoming::IncomingBudget;
-use mles_connection::internal::Arrival;
-
-use super::{Batch, Queue, Stored};
-use crate::history::platform::{Machine, Platform};
-use crate::history::shared::flush;
+use super::{Batch, Queue};
+use crate::Node;
+use crate::history::base::changes::Stored;
+use crate::history::base::platform::{Machine, Platform};
+use crate::history::readers::flush::flush;
 use crate::inbox::Inbox;
 use crate::memory::Budgets;
 

@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use mles_sansio::history::Input;
 
 use super::{Writer, opened};
-use crate::history::archive::folder_of;
-use crate::history::archive::readers::Open;
-use crate::history::backlog::WriterState;
-use crate::history::database::Trouble;
-use crate::history::health::WriteError;
-use crate::history::lock::Lock;
-use crate::history::salvage::Replacement;
-use crate::history::salvage::check::check;
+use crate::history::base::health::WriteError;
+use crate::history::base::location::folder_of;
+use crate::history::file::lock::Lock;
+use crate::history::file::pool::Open;
+use crate::history::file::salvage::Replacement;
+use crate::history::file::salvage::check::check;
+use crate::history::file::trouble::Trouble;
+use crate::history::queue::backlog::WriterState;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::{BATCH, Input, history};
 
+use super::restore::{open, read_damaged};
 use super::{TRIM_MIN, Writer, opened};
-use crate::history::backlog::WriterState;
-use crate::history::database::Trouble;
+use crate::history::base::changes::HOUR;
+use crate::history::file::trouble::Trouble;
 use crate::history::queue::Waiting;
-use crate::history::recorder::HOUR;
-use crate::history::restore::{open, read_damaged};
+use crate::history::queue::backlog::WriterState;
 use crate::inbox::Message;
 
 #[derive(Debug, Default)]

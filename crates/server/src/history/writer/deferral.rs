@@ -7,9 +7,9 @@
 use std::time::Instant;
 
 use super::{Pending, Writer, opened};
-use crate::history::database::Trouble;
-use crate::history::queue::Stored;
-use crate::history::waiter::Waiter;
+use crate::history::base::changes::Stored;
+use crate::history::file::trouble::Trouble;
+use crate::history::queue::waiter::Waiter;
 
 /// A trickle counts as steady after this many small commits.
 const STEADY_COMMITS: u64 = 32;

@@ -3,7 +3,8 @@
 use std::time::Instant;
 
 use super::{Writer, opened};
-use crate::history::database::{LOG_KEPT, Trouble};
+use crate::history::file::database::LOG_KEPT;
+use crate::history::file::trouble::Trouble;
 
 /// Bytes of the write-ahead log above which a writer without an archive waits for the disk.
 pub(super) const LOG_MAX: u64 = 32 << 20;

@@ -13,8 +13,8 @@ use rustix::io::Errno;
 
 use super::{Writer, opened};
 use crate::Node;
-use crate::history::database::Trouble;
-use crate::history::location::loss_marks;
+use crate::history::base::location::loss_marks;
+use crate::history::file::trouble::Trouble;
 
 /// The least time between two searches for the marks of servers that have ended meanwhile.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);

@@ -4,7 +4,7 @@ use mles_sansio::history::Input;
 
 use super::care::RESTORE_INTERVAL;
 use super::{Writer, opened};
-use crate::history::database::Trouble;
+use crate::history::file::trouble::Trouble;
 
 impl Writer {
     /// Stores each answer of a peer in a transaction of its own.

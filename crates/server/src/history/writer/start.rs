@@ -1,44 +1,36 @@
-//! Opens the history file at the start of a server, and gives the writer and the readers their threads.
+//! Opens the history file at the start of a server, and runs the writer.
 
 use std::path::PathBuf;
-use std::sync::mpsc::{Receiver, channel};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::sync::Arc;
 
-use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::Now;
-use mles_sansio::history::Fetch;
 
 use super::care::Care;
 use super::complete::{Comparison, Displaced};
 use super::deferral::Deferral;
 use super::log::LOG_MAX;
 use super::marks::Marks;
+use super::policy::Policy;
+use super::restore::{is_partly_read, open_first};
 use super::{Next, Pending, TRIM_MIN, Writer};
 use crate::Node;
-use crate::history::archive::readers::{READERS, Readers};
+use crate::history::base::counters::HistoryFile;
 use crate::history::config::ArchiveSettings;
-use crate::history::database::Trouble;
-use crate::history::platform::Machine;
-use crate::history::policy::Policy;
-use crate::history::queue::{Batch, Queue};
-use crate::history::recorder::{Recorder, WriterHandle};
-use crate::history::restore::{is_partly_read, open_first};
-use crate::inbox::Inbox;
-use crate::observe::metrics::HistoryFile;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::trouble::Trouble;
+use crate::history::queue::Queue;
 
-/// How long the old server of a rolling update may keep the file before senders are warned.
-const HANDOVER_MAX: Duration = Duration::from_secs(60);
-
-/// The parts that use the history file, before they have threads.
-pub(crate) struct Storage {
-    pub(crate) recorder: Recorder,
+/// A new writer, and what the node's thread needs to know of its file.
+pub(crate) struct Opened {
     pub(crate) writer: Writer,
-    pub(crate) readers: Arc<Readers>,
-    pub(crate) fetches: Receiver<Fetch>,
+    pub(crate) readers: Arc<ReadPool>,
+    /// The file that marks the history as incomplete.
+    pub(crate) mark: PathBuf,
+    /// Whether another server had the file.
+    pub(crate) was_in_use: bool,
 }
 
-impl Storage {
+impl Writer {
     /// Restores the history. Returns `None` if the file must not be used.
     pub(crate) fn open(
         path: PathBuf,
@@ -46,7 +38,7 @@ impl Storage {
         node: &mut Node,
         counters: &Arc<HistoryFile>,
         queue: &Arc<Queue>,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Opened>, String> {
         let machine = &queue.machine;
         let opened = open_first(&path, node, machine);
         let (unix, is_replica) = (machine.unix(), settings.is_replica);
@@ -59,7 +51,7 @@ impl Storage {
         )
         .for_each(drop);
         let was_in_use = matches!(opened, Err(Trouble::InUse));
-        let readers = Arc::new(Readers::new(&path));
+        let readers = Arc::new(ReadPool::new(&path));
         readers.findings.report_to(queue, counters);
         counters.health().path.clone_from(&path);
         let is_keeping = !settings.retentions.keeps_nothing();
@@ -124,74 +116,22 @@ impl Storage {
             node.step(now, loss).for_each(drop);
         }
         counters.set_open(true);
-        let (requests, fetches) = channel();
-        let recorder = Recorder::with(WriterHandle {
-            was_in_use,
-            handover_deadline: was_in_use.then(|| machine.now() + HANDOVER_MAX),
-            reports: Vec::new(),
-            queue: queue.clone(),
-            reader: readers.clone(),
-            fetches: requests,
-            batch: Batch::default(),
-            node_id: node.uid(),
-            no_warning_before: None,
-            config: node.config().clone(),
-            retentions: settings.retentions.clone(),
+        Ok(Some(Opened {
             mark: writer.marks.own.clone(),
-        });
-        Ok(Some(Self {
-            recorder,
             writer,
             readers,
-            fetches,
+            was_in_use,
         }))
     }
-}
 
-/// Restores the history and starts the threads, unless the file must not be used.
-pub(crate) fn start(
-    path: PathBuf,
-    settings: &ArchiveSettings,
-    node: &mut Node,
-    counters: &Arc<HistoryFile>,
-    inbox: Inbox,
-) -> Result<Recorder, String> {
-    let queue = Arc::new(Queue::new(inbox, Machine::default()));
-    let Some(storage) = Storage::open(path, settings, node, counters, &queue)? else {
-        return Ok(Recorder::default());
-    };
-    let no_thread = |error| format!("cannot start a thread: {error}");
-    spawn("history", SERVICE, move || run(storage.writer)).map_err(no_thread)?;
-    if !settings.retentions.keeps_nothing() {
-        let fetches = Arc::new(Mutex::new(storage.fetches));
-        let (slow, waiting) = std::sync::mpsc::channel();
-        let (readers, own_queue) = (storage.readers.clone(), queue.clone());
-        let answer_slow = move || {
-            for fetch in waiting {
-                own_queue.inbox.send(readers.answer(fetch, &own_queue));
+    /// The writer's thread.
+    pub(crate) fn run(mut self) {
+        loop {
+            match self.step(self.queue.machine.now()) {
+                Next::Now => {}
+                Next::Wait(until) => self.queue.wait_for_work(until),
+                Next::Never => return,
             }
-        };
-        spawn("stubs", SERVICE, answer_slow).map_err(no_thread)?;
-        for _ in 0..READERS {
-            let slow = slow.clone();
-            let (readers, fetches, queue) =
-                (storage.readers.clone(), fetches.clone(), queue.clone());
-            spawn("archive", SERVICE, move || {
-                readers.serve(&fetches, &slow, &queue)
-            })
-            .map_err(no_thread)?;
-        }
-        spawn("backlog", SERVICE, move || queue.watch()).map_err(no_thread)?;
-    }
-    Ok(storage.recorder)
-}
-
-fn run(mut writer: Writer) {
-    loop {
-        match writer.step(writer.queue.machine.now()) {
-            Next::Now => {}
-            Next::Wait(until) => writer.queue.wait_for_work(until),
-            Next::Never => return,
         }
     }
 }

@@ -8,7 +8,7 @@ use mles_sansio::access::Denial;
 
 use super::Channels;
 use super::reading::unavailable;
-use crate::history::remote::wire::{self, BadRequest, REQUEST_MAX};
+use crate::history::readers::remote::wire::{self, BadRequest, REQUEST_MAX};
 use crate::web::message::{Body, Request, Response};
 
 impl Channels {

@@ -2,14 +2,16 @@
 
 use mles_connection::http::Head;
 use mles_sansio::history::{Archived, DeleteRefusal};
+use mles_sansio::internal::Found;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Kind};
 
 use super::reading::unavailable;
 use super::responses::{Budget, SMALL, Setback};
 use super::{Channels, rejected};
-use crate::history::reading::Reading;
-use crate::history::shared::{Found, Payload, Unavailable};
+use crate::history::base::unavailable::Unavailable;
+use crate::history::handle::reading::Reading;
+use crate::history::readers::Payload;
 use crate::web::message::{Body, Request, Response};
 use crate::web::site::conditions::Validators;
 use crate::web::site::send::cut;

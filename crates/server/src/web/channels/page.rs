@@ -6,6 +6,7 @@ use bytes::Bytes;
 use mles_connection::internal::{Content, Layout, Line, write_payload};
 use mles_sansio::Record;
 use mles_sansio::history::Archived;
+use mles_sansio::history::Position;
 use mles_sansio::internal::PageRequest;
 use mles_sansio::publish::Caller;
 
@@ -13,7 +14,6 @@ use super::Channels;
 use super::query::{self, Before, PageQuery};
 use super::reading::unavailable;
 use super::responses::{Counted, Setback};
-use crate::history::shared::Position;
 use crate::web::message::{Body, Request, Response};
 use crate::web::outgoing::PIECE;
 use crate::web::requests::Reply;

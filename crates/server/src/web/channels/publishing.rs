@@ -16,7 +16,7 @@ use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
 use super::{Call, Channels, sequence, target, unless_rejected, uploads};
-use crate::history::submission::{COMMIT_TIMEOUT, Outcome};
+use crate::history::handle::submission::{COMMIT_TIMEOUT, Outcome};
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
 

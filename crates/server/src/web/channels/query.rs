@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use mles_connection::http::Head;
 use mles_sansio::EntryId;
+use mles_sansio::history::Position;
 use percent_encoding::percent_decode_str;
 
 use super::search::Search;
 use super::target::parameter;
-use crate::history::shared::Position;
 use crate::time;
 use crate::web::message::Response;
 

@@ -6,10 +6,12 @@ use std::ops::ControlFlow;
 
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
+use mles_sansio::history::Position;
 use mles_sansio::internal::sequence::{Search, Version};
 use mles_sansio::publish::Caller;
 
-use crate::history::shared::{History, Position, Unavailable};
+use crate::history::base::unavailable::Unavailable;
+use crate::history::handle::History;
 
 /// Limit on the newest messages that a search examines.
 const MESSAGES_MAX: usize = 2000;

@@ -3,13 +3,14 @@
 use std::io::{self, Seek};
 use std::os::unix::fs::FileExt;
 
+use mles_sansio::internal::Found;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Kind};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::error::{self, Error};
 use super::event::Attachment;
-use crate::history::shared::{Found, Unavailable};
+use crate::history::base::unavailable::Unavailable;
 use crate::web::channels::Channels;
 use crate::web::channels::message::Download;
 use crate::web::channels::reading::unavailable;

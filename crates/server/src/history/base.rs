@@ -1,0 +1,22 @@
+//! The types that all layers share. Nothing here needs SQLite.
+
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+pub(crate) mod changes;
+pub(crate) mod counters;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+pub(crate) mod health;
+#[cfg_attr(
+    not(feature = "history"),
+    expect(dead_code, reason = "the writer's side is not there")
+)]
+pub(crate) mod location;
+pub(crate) mod platform;
+pub(crate) mod progress;
+pub(crate) mod selection;
+pub(crate) mod unavailable;

@@ -1,0 +1,219 @@
+//! Selects messages by a filter, and turns them into deletions.
+
+use std::collections::BTreeMap;
+
+use mles_sansio::history::{Deletion, IdRange};
+use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
+
+use crate::Node;
+
+/// Limit on the channels that a [`Count`] names.
+const NAMES_MAX: usize = 20;
+
+/// Selects messages. A message must match every field that is present.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Filter {
+    /// The first column of the key file.
+    pub(crate) who: Option<String>,
+    /// The sender's name.
+    pub(crate) name: Option<String>,
+    pub(crate) channel: Option<String>,
+    pub(crate) id: Option<EntryId>,
+    /// Also selects the edits of the message `id` by this sender, which contain its text.
+    pub(crate) editor: Option<Name>,
+    /// The earliest and the latest time, in microseconds since 1970.
+    pub(crate) since: Option<u64>,
+    pub(crate) until: Option<u64>,
+    /// The operator's own limit. Messages of exactly this time stay.
+    pub(crate) before: Option<u64>,
+    /// Also selects the joins in the file.
+    pub(crate) includes_joins: bool,
+}
+
+impl Filter {
+    /// The channel, if the filter selects all of its messages. A confirmed deletion always has `until`.
+    pub(crate) fn whole_channel(&self) -> Option<&str> {
+        self.channel
+            .as_deref()
+            .filter(|_| self.selects_oldest() && self.before.is_none())
+    }
+
+    /// The latest time that it selects.
+    pub(crate) fn latest(&self) -> u64 {
+        let before = self.before.map(|before| before.saturating_sub(1));
+        before
+            .into_iter()
+            .chain(self.until)
+            .min()
+            .unwrap_or(u64::MAX)
+    }
+
+    pub(crate) fn matches(&self, it: &Candidate<'_>) -> bool {
+        self.channel
+            .as_deref()
+            .is_none_or(|channel| *channel == **it.channel)
+            && self.who.as_deref().is_none_or(|who| Some(who) == it.who)
+            && self.name.as_deref().is_none_or(|name| name == it.uid)
+            && self.id.is_none_or(|id| {
+                id == it.id
+                    || self
+                        .editor
+                        .as_ref()
+                        .is_some_and(|editor| it.is_edit(id, editor))
+            })
+            && (self.since.unwrap_or(0)..=self.latest()).contains(&it.ts)
+    }
+
+    /// Whether it selects all messages of a channel up to some time.
+    pub(crate) fn selects_oldest(&self) -> bool {
+        self.who.is_none() && self.name.is_none() && self.id.is_none() && self.since.is_none()
+    }
+}
+
+/// The messages that a filter selects.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Count {
+    pub(crate) messages: u64,
+    pub(crate) channels: u64,
+    /// The first channels in alphabetical order.
+    pub(crate) names: Vec<String>,
+    /// The time of the newest one. As [`Filter::until`], it keeps later messages out of a confirmed deletion.
+    pub(crate) newest: u64,
+}
+
+/// A message that a filter may select.
+#[derive(Debug)]
+pub(crate) struct Candidate<'a> {
+    pub(crate) channel: &'a Name,
+    pub(crate) id: EntryId,
+    pub(crate) ts: u64,
+    pub(crate) uid: &'a str,
+    pub(crate) who: Option<&'a str>,
+    pub(crate) sent: Option<Sent>,
+    /// The end of its text. A filter without an editor does not look at it.
+    pub(crate) text_end: &'a [u8],
+}
+
+impl<'a> Candidate<'a> {
+    pub(crate) fn of(channel: &'a Name, record: &'a Record, who: Option<&'a str>) -> Self {
+        Self {
+            channel,
+            id: record.id(),
+            ts: record.ts,
+            uid: &record.uid,
+            who,
+            sent: record.sent,
+            text_end: match record.frame.kind {
+                Kind::Text => &record.frame.payload,
+                Kind::Binary => &[],
+            },
+        }
+    }
+
+    /// See `spec/chat.md`. A user's second session has a name such as `alice-2`.
+    fn is_edit(&self, id: EntryId, editor: &str) -> bool {
+        fn person(uid: &str) -> &[u8] {
+            match uid.as_bytes() {
+                [person @ .., b'-', b'2'..=b'9'] | person => person,
+            }
+        }
+        person(self.uid) == person(editor)
+            && self
+                .text_end
+                .ends_with(format!(" (corrects {id})").as_bytes())
+    }
+}
+
+/// Selected messages, as runs of consecutive ids. Each message counts once, wherever it was found.
+#[derive(Debug, Default)]
+pub(crate) struct Selection {
+    runs: BTreeMap<Name, BTreeMap<EntryId, Deletion>>,
+    /// The sender of the message that the filter names by its id.
+    pub(crate) author: Option<Name>,
+    /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
+    spared: BTreeMap<(Name, u64), u64>,
+    /// Whether messages were left out, because the file may lack a correction of their dates.
+    pub(crate) has_doubtful_dates: bool,
+}
+
+impl Selection {
+    pub(crate) fn of_window(node: &Node, filter: &Filter) -> Self {
+        let mut selection = Self::default();
+        for (at, channel, record) in node.records_after(None) {
+            let is_wanted = filter.channel.as_deref().is_none_or(|it| *it == **channel);
+            if is_wanted && !header::announces(&record.frame, &record.uid, channel) {
+                let who = filter.who.as_ref().and_then(|_| node.who(at));
+                selection.add(filter, &Candidate::of(channel, record, who.map(|it| &**it)));
+            }
+        }
+        selection
+    }
+
+    pub(crate) fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
+        if !filter.matches(it) {
+            if filter.selects_oldest() {
+                let spared = self
+                    .spared
+                    .entry((it.channel.clone(), it.id.server))
+                    .or_insert(u64::MAX);
+                *spared = it.id.number.min(*spared);
+            }
+            return;
+        }
+        if filter.id == Some(it.id) {
+            self.author = Some(it.uid.into());
+        }
+        let runs = self.runs.entry(it.channel.clone()).or_default();
+        let earlier = runs
+            .range(..=it.id)
+            .next_back()
+            .map(|(start, run)| (*start, run.range));
+        let touches =
+            |range: &IdRange| range.server == it.id.server && range.high + 1 >= it.id.number;
+        let start = earlier
+            .filter(|(_, range)| touches(range))
+            .map_or(it.id, |(start, _)| start);
+        let new = || Deletion::new(it.channel.clone(), it.id.into(), it.ts);
+        let run = runs.entry(start).or_insert_with(new);
+        run.range.high = run.range.high.max(it.id.number);
+        run.newest = run.newest.max(it.ts);
+        it.sent.into_iter().for_each(|sent| run.add_sent(sent));
+    }
+
+    pub(crate) fn count(&self) -> Count {
+        let runs = || self.runs.values().flat_map(BTreeMap::values);
+        Count {
+            messages: runs().map(|run| run.range.high - run.range.low + 1).sum(),
+            channels: self.runs.len() as u64,
+            names: self
+                .runs
+                .keys()
+                .take(NAMES_MAX)
+                .map(ToString::to_string)
+                .collect(),
+            newest: runs().map(|run| run.newest).max().unwrap_or(0),
+        }
+    }
+
+    /// Joins runs that touch. For the oldest messages, one range for each server also covers its announcements.
+    pub(crate) fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
+        let mut deletions = Vec::<Deletion>::new();
+        for mut run in self.runs.into_values().flat_map(BTreeMap::into_values) {
+            let spared = self.spared.get(&(run.channel.clone(), run.range.server));
+            let is_whole =
+                filter.selects_oldest() && spared.is_none_or(|spared| run.range.low <= *spared);
+            let continues = |last: &&mut Deletion| {
+                let touches = is_whole || last.range.high + 1 == run.range.low;
+                last.channel == run.channel && last.range.server == run.range.server && touches
+            };
+            if let Some(last) = deletions.last_mut().filter(continues) {
+                (last.range.high, last.newest) = (run.range.high, run.newest.max(last.newest));
+                run.sent.into_iter().for_each(|sent| last.add_sent(sent));
+            } else {
+                run.range.low = if is_whole { 1 } else { run.range.low };
+                deletions.push(run);
+            }
+        }
+        deletions
+    }
+}

@@ -1,0 +1,239 @@
+//! The archive: the older messages of kept channels, in tables of the history file (`docs/storage.md`).
+//!
+//! | module | job |
+//! |---|---|
+//! | `insert`, `write` | adds and removes messages and holes |
+//! | `senders` | the message numbers that are stored of each sender |
+//! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
+//! | `payloads` | turns messages without an intact payload file into stubs |
+//! | `figures`, `notes` | measures the archive for `mles status` |
+//! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
+//! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
+//! | `read` | implements the core's `Rows` |
+
+use std::collections::BTreeMap;
+
+use mles_sansio::{DateCorrection, Name};
+use rusqlite::Connection;
+
+use super::checksum;
+use super::payload_file::{self, Flaw};
+use super::payloads::{FileId, Files};
+use super::sql::number;
+use super::tables::kept::has_archive;
+use super::tables::{dates, stamps};
+use super::trouble::Trouble;
+use crate::history::base::changes::{Changes, Missed, Stored, Turn};
+use crate::history::config::ArchiveSettings;
+use upkeep::Upkeep;
+use write::{Omissions, Tables};
+
+mod adopt;
+mod copies;
+pub(crate) mod figures;
+mod guard;
+mod insert;
+pub(crate) mod notes;
+mod payloads;
+pub(crate) mod read;
+pub(crate) mod senders;
+#[cfg(test)]
+mod tests;
+pub(crate) mod tombstones;
+mod upkeep;
+pub(crate) mod write;
+
+const SCHEMA: &str = include_str!("archive/schema.sql");
+
+/// The writer's side of the archive. Its methods run inside the writer's transaction, unless they say otherwise.
+#[derive(Debug)]
+pub(crate) struct Archive {
+    pub(crate) settings: ArchiveSettings,
+    pub(crate) files: Files,
+    upkeep: Upkeep,
+    /// The payloads that are known to be missing.
+    missing: BTreeMap<FileId, Flaw>,
+    pub(crate) omissions: Omissions,
+}
+
+/// Creates the tables of the archive, or adds what a file of an earlier version lacks.
+pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
+    if !has_archive(connection)? {
+        connection.execute_batch(SCHEMA)?;
+    }
+    connection.execute_batch(senders::TABLE)?;
+    checksum::add_column(connection, "archived")?;
+    payload_file::add_column(connection)?;
+    stamps::add_column(connection, "archived")?;
+    stamps::add_column(connection, "kept")?;
+    Ok(connection.execute_batch(stamps::INDEX)?)
+}
+
+impl Archive {
+    /// Creates the tables if a channel is kept, and adds what the window's table has and the archive lacks. `None` if
+    /// the file has no archive and needs none. It runs its own transaction.
+    pub(crate) fn open(
+        connection: &Connection,
+        files: Files,
+        settings: &ArchiveSettings,
+    ) -> Result<Option<Self>, Trouble> {
+        let exists = has_archive(connection)?;
+        if !exists && settings.retentions.keeps_nothing() {
+            return Ok(None);
+        }
+        let mut archive = Self {
+            settings: settings.clone(),
+            files,
+            upkeep: Upkeep::default(),
+            omissions: Omissions::default(),
+            missing: BTreeMap::new(),
+        };
+        archive.files.create()?;
+        connection.execute_batch("BEGIN IMMEDIATE")?;
+        create_tables(connection)?;
+        tombstones::adopt_log(connection, &settings.retentions)?;
+        archive.files.settle(connection)?;
+        let count_holes = || number(connection, "SELECT count(*) FROM hole").ok();
+        let holes = count_holes();
+        archive.with_tables(connection, |tables| {
+            let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
+            tables.execute(created, [tables.now as i64])?;
+            if !exists {
+                // The window may have lost messages of any channel before there was an archive.
+                tables.execute("INSERT OR IGNORE INTO hole SELECT 0, 0, 0, ts, ts, ts FROM lost WHERE channel = ''", [])?;
+            }
+            adopt::adopt(tables, true)?;
+            adopt::forget_deferred(tables)
+        })?;
+        archive.omissions.has_adopted_holes = count_holes() > holes;
+        connection.execute_batch("COMMIT")?;
+        archive.files.settle(connection)?;
+        Ok(Some(archive))
+    }
+
+    fn with_tables<T>(
+        &mut self,
+        connection: &Connection,
+        work: impl FnOnce(&mut Tables<'_>) -> Result<T, Trouble>,
+    ) -> Result<T, Trouble> {
+        let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        let result = work(&mut tables)?;
+        self.omissions.lacks_payload |= tables.omissions.lacks_payload;
+        self.omissions
+            .restored
+            .append(&mut tables.omissions.restored);
+        self.missing
+            .extend(tables.stubs.drain(..).map(|file| (file, Flaw::Missing)));
+        self.upkeep.grow(tables.finish()?);
+        Ok(result)
+    }
+
+    /// Adds a turn of the backlog. Holes come first, because later messages would hide them.
+    pub(crate) fn add(
+        &mut self,
+        connection: &Connection,
+        turn: &Turn,
+        changes: &Changes,
+        is_forgotten: impl Fn(&Stored) -> bool,
+    ) -> Result<(), Trouble> {
+        let mut messages = Vec::from_iter(turn.messages.iter().filter(|it| !is_forgotten(it)));
+        self.omissions
+            .refused
+            .extend(tombstones::refuse(connection, &mut messages)?);
+        self.with_tables(connection, |tables| {
+            // The queue has corrected the turn. Any wrong date in it comes from a later error of the clock.
+            let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);
+            changes.corrections.iter().try_for_each(correct)?;
+            for hole in changes
+                .holes
+                .iter()
+                .chain(turn.missed.iter().map(|it| &it.last))
+            {
+                tables.add_new_hole(hole)?;
+            }
+            if turn.has_unknown_hole {
+                let of_all = changes
+                    .losses
+                    .iter()
+                    .take_while(|((channel, _), _)| channel.is_empty());
+                tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
+            }
+            tables.insert_all(&messages)
+        })
+    }
+
+    /// Counts messages of the window's table as stored, until [`add`](Self::add) or the next start archives them.
+    /// Returns false if they can't wait, because the node has to learn that one of them is deleted.
+    pub(crate) fn defer(
+        &mut self,
+        connection: &Connection,
+        messages: &[Stored],
+    ) -> Result<bool, Trouble> {
+        if !tombstones::refuse(connection, &mut Vec::from_iter(messages))?.is_empty() {
+            return Ok(false);
+        }
+        self.with_tables(connection, |tables| {
+            messages
+                .iter()
+                .try_for_each(|message| adopt::defer(tables, message))
+        })?;
+        Ok(true)
+    }
+
+    /// Call it after a step of a deletion, which has retired payload files and freed this many bytes.
+    pub(crate) fn finish_removal(&mut self, bytes: i64) -> Result<(), Trouble> {
+        self.files.sync()?;
+        self.upkeep.grow(-bytes);
+        Ok(())
+    }
+
+    /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.
+    pub(crate) fn fill_holes(
+        &mut self,
+        connection: &Connection,
+        missed: &[Missed],
+    ) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| {
+            adopt::adopt(tables, false)?;
+            missed
+                .iter()
+                .try_for_each(|it| adopt::narrow_hole(tables, it))
+        })
+    }
+
+    /// Adds the messages and the losses of the window's table, as a start does. The backlog must be empty.
+    pub(crate) fn adopt_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
+        self.with_tables(connection, |tables| adopt::adopt(tables, true))?;
+        // A salvage may not know the date of a hole. It is before the next message of the same origin.
+        let next = "(SELECT ts FROM archived WHERE channel = hole.channel AND server = hole.server AND seq > hole.seq \
+                    ORDER BY seq LIMIT 1)";
+        Ok(connection.execute_batch(&format!(
+            "UPDATE hole SET ts = {next} - 1 WHERE kind = 0 AND ts > {next}"
+        ))?)
+    }
+
+    /// Removes up to this many messages that the settings no longer allow. Returns the channels whose older messages
+    /// have just expired, each with that time.
+    pub(crate) fn keep_up(
+        &mut self,
+        connection: &Connection,
+        rows: usize,
+    ) -> Result<Vec<(Name, u64)>, Trouble> {
+        let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        let expired = self.upkeep.run(&mut tables, &self.settings, rows)?;
+        tables.finish()?;
+        Ok(expired)
+    }
+
+    /// When [`keep_up`](Self::keep_up) has work, even without new messages. `None` means at once.
+    pub(crate) fn next_upkeep(&self) -> Option<std::time::Instant> {
+        self.upkeep.next_run()
+    }
+
+    /// Call it after a rollback.
+    pub(crate) fn forget_transaction(&mut self, connection: &Connection) {
+        self.upkeep.start_over();
+        // Otherwise the next transaction, or the next start, does it.
+        let _ = self.files.settle(connection);
+    }
+}

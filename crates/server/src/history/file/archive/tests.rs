@@ -1,0 +1,364 @@
+//! The archive in a file, without a node and without the writer's thread.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use mles_common::io::clock::Clock;
+use mles_sansio::access::Channels;
+use mles_sansio::history::{
+    self, Fetch, Fetched, Loss, Position, Progress, Retention, Retentions, Rows,
+};
+use mles_sansio::internal::Queries;
+use mles_sansio::{
+    ConnId, Entry, EntryId, Event, Frame, Node, NodeId, Now, Output, Role, Seed, Source,
+};
+
+use super::read::Channel;
+use super::*;
+use crate::history::base::changes::Stored;
+use crate::history::base::location::folder_of;
+use crate::history::file::connection::connect;
+use crate::history::file::database::Database;
+use crate::history::file::pool::ReadPool;
+use crate::test_dir::TestDir;
+
+const DAY: u64 = 24 * 60 * 60 * 1_000_000;
+
+struct Fixture {
+    database: Database,
+    settings: ArchiveSettings,
+    path: std::path::PathBuf,
+    now: u64,
+    _folder: TestDir,
+}
+
+fn origin(server: u64) -> NodeId {
+    NodeId(u128::from(server) << 80)
+}
+
+fn message(channel: &str, (server, seq): (u64, u64), ts: u64, bytes: usize) -> Stored {
+    let (origin, uid, frame) = (
+        origin(server),
+        "alice".into(),
+        Frame::binary(vec![7; bytes]),
+    );
+    Stored {
+        stamp: 0,
+        channel: channel.into(),
+        record: Entry {
+            origin,
+            seq,
+            ts,
+            uid,
+            frame,
+        }
+        .into(),
+        who: None,
+    }
+}
+
+impl Fixture {
+    /// Each rule is a prefix and a retention.
+    fn new(rules: &[(&str, &str)], bytes: u64) -> Self {
+        let rule = |(prefix, keep): &(&str, &str)| {
+            (
+                Channels::Prefix((*prefix).into()),
+                Retention::parse(keep).unwrap(),
+            )
+        };
+        let settings = ArchiveSettings {
+            retentions: Arc::new(Retentions::new(rules.iter().map(rule).collect())),
+            bytes,
+            ..ArchiveSettings::default()
+        };
+        let folder = TestDir::new();
+        let path = folder.path().join("history.db");
+        Self {
+            database: Self::open(&path, &settings),
+            settings,
+            path,
+            now: Clock::new().now().unix,
+            _folder: folder,
+        }
+    }
+
+    fn open(path: &Path, settings: &ArchiveSettings) -> Database {
+        let mut database = Database::open(path, Duration::ZERO, &Default::default()).unwrap();
+        database
+            .open_archive(settings, &Arc::new(ReadPool::new(path)))
+            .unwrap();
+        database
+    }
+
+    fn restart(self) -> Self {
+        drop(self.database);
+        Self {
+            database: Self::open(&self.path, &self.settings),
+            ..self
+        }
+    }
+
+    /// Begins a transaction with these messages and holes.
+    fn prepare(&mut self, messages: Vec<Stored>, holes: Vec<Loss>) {
+        self.database.begin(&[]).unwrap();
+        let turn = Turn {
+            messages,
+            ..Turn::default()
+        };
+        let changes = Changes {
+            holes,
+            ..Changes::default()
+        };
+        self.database.apply(&turn, &changes).unwrap();
+    }
+
+    /// Commits messages, and further transactions until the upkeep is done. Returns the number of transactions.
+    fn add(&mut self, mut messages: Vec<Stored>, mut holes: Vec<Loss>) -> usize {
+        for transactions in 1..100 {
+            self.prepare(std::mem::take(&mut messages), std::mem::take(&mut holes));
+            self.database.commit().unwrap();
+            self.database.tidy().unwrap();
+            let now = std::time::Instant::now();
+            if self.database.next_upkeep(now) > Some(now) {
+                return transactions;
+            }
+        }
+        panic!("the upkeep does not end");
+    }
+
+    fn read<T>(&self, channel: &str, query: impl FnOnce(&Channel<'_>) -> Result<T, Trouble>) -> T {
+        let (connection, folder) = (connect(&self.path).unwrap(), folder_of(&self.path));
+        query(&Channel::open(&connection, &folder, channel).unwrap()).unwrap()
+    }
+
+    /// The numbers of the messages that still have their payloads, oldest first.
+    fn numbers(&self, channel: &str) -> Vec<u64> {
+        let mut numbers = Vec::new();
+        self.read(channel, |channel| {
+            channel.scan_back(Position::END, 0, &mut |mut it| {
+                channel.load(&mut it).unwrap();
+                numbers.extend(it.stub.is_none().then_some(it.record.seq));
+                std::ops::ControlFlow::Continue(())
+            })
+        });
+        numbers.reverse();
+        numbers
+    }
+
+    fn files(&self, subfolder: &str) -> usize {
+        let files = std::fs::read_dir(folder_of(&self.path).join(subfolder)).unwrap();
+        files
+            .filter(|it| it.as_ref().unwrap().path().is_file())
+            .count()
+    }
+
+    /// Answers the request that a node makes for a client of `room` with these header fields.
+    fn fetch(&self, fields: &str, since: &[(u64, u64)]) -> Fetched {
+        let mut node = Node::new(mles_sansio::Config::default(), &Seed([1; 32]));
+        let (conn, role, source) = (ConnId(1), Role::Accepted, Source(0));
+        let now = Now {
+            unix: self.now,
+            ..Now::default()
+        };
+        let frame = Frame::text(format!(
+            r#"{{"uid":"b","channel":"room","entries":"t",{fields}}}"#
+        ));
+        let mut inputs: Vec<mles_sansio::Input> = vec![
+            Event::Frame { conn, frame }.into(),
+            Event::Opened { conn, role, source }.into(),
+            history::Input::Enable(self.settings.retentions.clone()).into(),
+        ];
+        while let Some(input) = inputs.pop() {
+            for output in node.step(now, input) {
+                let Output::History(history::Output::Fetch(fetch)) = output else {
+                    continue;
+                };
+                let mut fetch: Fetch = *fetch;
+                if !fetch.is_refill() {
+                    fetch.since = since
+                        .iter()
+                        .map(|&(server, number)| EntryId { server, number })
+                        .collect();
+                    return self.read("room", |channel| {
+                        history::answer(channel, &fetch, Progress::End)
+                    });
+                }
+                inputs.push(
+                    history::Input::Fetched(Box::new(Fetched::new(&fetch, Progress::End))).into(),
+                );
+            }
+        }
+        panic!("the node does not ask the archive");
+    }
+}
+
+fn ids(fetched: &Fetched) -> Vec<(u64, u64)> {
+    let ids = fetched.messages.iter().map(|it| it.record.id());
+    ids.map(|id| (id.server, id.number)).collect()
+}
+
+/// V4.1, V4.2
+#[test]
+fn old_messages_expire_in_small_transactions() {
+    let rules = [("", "7d"), ("config", "latest"), ("log", "forever")];
+    let mut archive = Fixture::new(&rules, 1 << 30);
+    archive.add(Vec::new(), Vec::new());
+    let (old, recent) = (archive.now - 8 * DAY, archive.now - 6 * DAY);
+    let mut messages: Vec<_> = (1..=2500)
+        .map(|seq| message("room", (1, seq), old + seq, 10))
+        .collect();
+    messages.push(message("room", (1, 2501), old + 2501, 20_000));
+    messages.push(message("room", (1, 2502), recent, 20_000));
+    for channel in ["config", "log"] {
+        messages.extend([1, 2].map(|seq| message(channel, (1, seq), old + seq, 10)));
+    }
+    archive.add(messages, Vec::new());
+    let hidden = archive.fetch(r#""start":0"#, &[]);
+    assert_eq!((ids(&hidden), hidden.has_hole), (vec![(1, 2502)], true));
+
+    let mut archive = archive.restart();
+    assert_eq!(archive.add(Vec::new(), Vec::new()), 3);
+    let left = ["room", "config", "log"].map(|channel| archive.numbers(channel));
+    assert_eq!(left, [vec![2502], vec![2], vec![1, 2]]);
+    assert_eq!((archive.files(""), archive.files("pending")), (1, 0));
+    assert!(archive.fetch(r#""start":0"#, &[(1, 2500)]).has_hole);
+    assert!(!archive.fetch(r#""start":0"#, &[(1, 2501)]).has_hole);
+    assert!(!archive.fetch(r#""last":50"#, &[]).has_hole);
+}
+
+#[test]
+fn a_wrong_clock_deletes_nothing_at_once() {
+    let mut archive = Fixture::new(&[("", "7d")], 1 << 30);
+    archive.add(Vec::new(), Vec::new());
+    let last_run = archive.now - 400 * DAY;
+    archive.add(vec![message("room", (1, 1), last_run, 10)], Vec::new());
+    let set = |archive: &Fixture, name: &str, value: u64| {
+        let update = format!("UPDATE guard SET value = {value} WHERE name = '{name}'");
+        assert_eq!(connect(&archive.path).unwrap().execute(&update, []), Ok(1));
+    };
+    set(&archive, "clock", last_run);
+    let mut archive = archive.restart();
+    archive.add(Vec::new(), Vec::new());
+    assert_eq!(archive.numbers("room"), [1]);
+    set(&archive, "waited", 24 * 60 * 60);
+    let mut archive = archive.restart();
+    archive.add(Vec::new(), Vec::new());
+    assert!(archive.numbers("room").is_empty());
+}
+
+/// Each camera is smaller than the family's channel, but together they are larger.
+#[test]
+fn the_largest_group_loses_its_oldest_files() {
+    let mut archive = Fixture::new(&[("", "1y"), ("config", "latest")], 1_000_000);
+    let now = archive.now;
+    let photos =
+        |channel, count| (1..=count).map(move |seq| message(channel, (1, seq), now + seq, 100_000));
+    let cameras = ["cam.a", "cam.b", "cam.c"]
+        .into_iter()
+        .flat_map(|it| photos(it, 2));
+    archive.add(
+        photos("family", 3)
+            .chain(photos("config", 1))
+            .chain(cameras)
+            .collect(),
+        Vec::new(),
+    );
+    let left = ["family", "config", "cam.a", "cam.b", "cam.c"].map(|it| archive.numbers(it));
+    assert_eq!(left[..2], [vec![1, 2, 3], vec![1]]);
+    let mut of_cameras = left[2..].to_vec();
+    of_cameras.sort();
+    assert_eq!(of_cameras, [vec![1, 2], vec![1, 2], vec![2]]);
+    assert_eq!(archive.files(""), 9);
+}
+
+#[test]
+fn a_crash_leaves_no_file_without_a_row_and_no_row_without_its_file() {
+    let mut archive = Fixture::new(&[("", "1y")], 1 << 30);
+    let photo = |archive: &Fixture, seq| vec![message("room", (1, seq), archive.now + seq, 20_000)];
+    archive.prepare(photo(&archive, 1), Vec::new());
+    archive.database.commit().unwrap();
+    archive.prepare(photo(&archive, 2), Vec::new());
+    assert_eq!((archive.files(""), archive.files("pending")), (0, 2));
+    assert_eq!(archive.numbers("room"), [1]);
+    let archive = archive.restart();
+    assert_eq!((archive.files(""), archive.files("pending")), (1, 0));
+    assert_eq!(archive.numbers("room"), [1]);
+}
+
+/// V1.1, V1.2, V4.3, V4.6
+#[test]
+fn a_fetch_merges_servers_from_each_position() {
+    let mut archive = Fixture::new(&[("", "forever")], 1 << 30);
+    // Server 1 has the even times and skips numbers. Server 2 has the odd times, and lacks its number 3.
+    let first = (1..=5).map(|n| message("room", (1, 10 * n), 2 * n, 10));
+    let second = [1, 2, 4, 5].map(|n| message("room", (2, n), 2 * n + 1, 10));
+    archive.add(
+        first.chain(second).collect(),
+        vec![Loss::new("room".into(), origin(2), 3, 7)],
+    );
+    let fetched = archive.fetch(r#""start":5"#, &[(1, 30)]);
+    assert_eq!(ids(&fetched), [(2, 2), (1, 40), (2, 4), (1, 50), (2, 5)]);
+    let marks: Vec<_> = fetched.messages.iter().map(|it| it.follows_hole).collect();
+    assert_eq!(
+        (fetched.has_hole, marks),
+        (true, vec![false, true, false, false, false])
+    );
+    let fetched = archive.fetch(r#""last":3"#, &[]);
+    assert_eq!(
+        (ids(&fetched), fetched.start),
+        (vec![(2, 4), (1, 50), (2, 5)], 9)
+    );
+    assert_eq!((fetched.has_hole, fetched.progress), (false, Progress::End));
+
+    let photos = [60, 70].map(|seq| message("room", (1, seq), seq, 200_000));
+    archive.add(photos.into(), Vec::new());
+    let fetched = archive.fetch(r#""start":12"#, &[]);
+    assert_eq!(
+        (ids(&fetched), fetched.progress),
+        (vec![(1, 60)], Progress::More)
+    );
+    assert_eq!(fetched.messages[0].record.frame.payload.len(), 200_000);
+    let fetched = archive.fetch(r#""start":12,"stubs":100"#, &[]);
+    assert_eq!(
+        (ids(&fetched), fetched.progress),
+        (vec![(1, 60), (1, 70)], Progress::End)
+    );
+}
+
+/// V4.6: the window's table has the numbers 4 and 5 of those that the backlog has missed, or all of them.
+#[test]
+fn a_hole_shrinks_to_what_the_window_lacks_too() {
+    for (lost, expected) in [(3, vec![3]), (1, vec![])] {
+        let mut archive = Fixture::new(&[("", "forever")], 1 << 30);
+        let numbered = |seq| message("room", (1, seq), seq, 10);
+        let last = Loss::new("room".into(), origin(1), 5, 5);
+        archive.add(vec![numbered(1)], vec![last.clone()]);
+        let (database, mut changes) = (&mut archive.database, Changes::default());
+        changes.add_loss("room".into(), origin(1), (lost, lost));
+        database.begin(&[]).unwrap();
+        database
+            .insert(&Vec::from_iter((lost + 1..=5).map(numbered)))
+            .unwrap();
+        database.apply(&Turn::default(), &changes).unwrap();
+        database.fill_holes(&[Missed { first: 2, last }]).unwrap();
+        database.commit().unwrap();
+        let holes = archive.read("room", |channel| channel.holes());
+        assert_eq!(Vec::from_iter(holes.iter().map(|it| it.ts)), expected);
+        assert_eq!(archive.numbers("room").len() as u64, 6 - lost);
+    }
+}
+
+#[test]
+fn a_repeated_message_counts_once() {
+    let mut fixture = Fixture::new(&[("", "forever")], 1 << 30);
+    let now = fixture.now;
+    let numbered = |seq: u64| message("room", (1, seq), now + seq, seq as usize);
+    fixture.add((10..=20).map(numbered).collect(), Vec::new());
+    fixture.add((1..=100).map(numbered).collect(), Vec::new());
+    assert_eq!(fixture.numbers("room"), Vec::from_iter(1..=100));
+    let connection = connect(&fixture.path).unwrap();
+    let bytes = connection.query_row("SELECT bytes FROM kept", [], |row| row.get(0));
+    // Each message has 100 bytes of overhead, a uid of 5 bytes, and a payload as long as its number.
+    assert_eq!(bytes, Ok(100 * 105 + 5050));
+}

@@ -1,0 +1,111 @@
+//! Opens connections to a file, and recognises its format.
+
+use std::fs::File;
+use std::path::Path;
+use std::time::Duration;
+
+use mles_common::io::file::with_suffix;
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OpenFlags};
+
+use super::sql::number;
+use super::trouble::Trouble;
+use super::wal;
+use crate::history::base::location::{log_of, target};
+
+/// `Mles` in ASCII: marks the file as one of this program.
+const APPLICATION: i64 = 0x4d6c_6573;
+
+/// The newest version of the tables. A file has version 1 until it gets an archive.
+const VERSION: i64 = 2;
+
+/// How long another program may keep the file busy.
+pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// With this option, SQLite needs no other file, because it ignores the log.
+pub(super) const WITHOUT_LOG: &str = "?immutable=1";
+
+/// With an exclusive lock, SQLite reads its log without the file `-shm`. A reader can't take that lock, so this option
+/// turns locks off. It is unsafe while a server writes, but such a server has created `-shm`.
+const WITHOUT_LOCKS: &str = "?vfs=unix-none";
+
+/// Opens a file to write.
+pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
+    let connection = Connection::open_with_flags(path, flags)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    connection.set_prepared_statement_cache_capacity(64);
+    // The last connection would delete a damaged log, which the salvage needs.
+    let keeps_log = wal::check(path).is_err();
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
+    Ok(connection)
+}
+
+/// Opens a file and its write-ahead log without changing anything.
+pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
+    // SQLite would not say why it can't open a file, and it would delete the log of an empty one.
+    if File::open(path)?.metadata()?.len() == 0 {
+        return Err(empty());
+    }
+    let log = log_of(path);
+    let has_log = log.metadata().is_ok_and(|log| log.len() > 0);
+    let without_shm = match has_log {
+        true => (!with_suffix(&target(path), "-shm").exists()).then_some(WITHOUT_LOCKS),
+        false => Some(WITHOUT_LOG),
+    };
+    let mut opened = open_with(path, "");
+    // On a full disk, `readonly_shm` keeps the index of the log in memory.
+    for options in ["?readonly_shm=1"].into_iter().chain(without_shm) {
+        if let Err(Trouble::Passing(_)) = opened {
+            opened = open_with(path, options);
+        }
+    }
+    match opened {
+        Err(Trouble::Passing(why)) if has_log => Err(Trouble::Passing(format!(
+            "can't read the latest messages, which are in '{}' ({why}): run the command as the server's user, or copy \
+             the files to a writable directory",
+            log.display()
+        ))),
+        opened => opened,
+    }
+}
+
+pub(super) fn open_with(path: &Path, options: &str) -> Result<Connection, Trouble> {
+    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
+    let written = path.to_string_lossy();
+    let written = written
+        .replace('%', "%25")
+        .replace('?', "%3f")
+        .replace('#', "%23");
+    let connection = Connection::open_with_flags(format!("file:{written}{options}"), flags)?;
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    if options == WITHOUT_LOCKS {
+        // Otherwise SQLite deletes a damaged log when the connection closes.
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+        connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
+    }
+    has_tables(&connection)?
+        .then_some(connection)
+        .ok_or_else(empty)
+}
+
+fn empty() -> Trouble {
+    Trouble::Foreign("it is empty".to_owned())
+}
+
+/// Whether the file has the tables of this program. Without them, it is empty.
+pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
+    let application = number(connection, "PRAGMA application_id")?;
+    let version = number(connection, "PRAGMA user_version")?;
+    let tables = number(connection, "SELECT count(*) FROM sqlite_schema")?;
+    match (application, version) {
+        (0, 0) if tables == 0 => Ok(false),
+        (APPLICATION, 1..=VERSION) => Ok(true),
+        (APPLICATION, _) => Err(Trouble::Foreign(format!(
+            "it is of a newer version of Mles (format {version}, this one knows {VERSION})"
+        ))),
+        _ => Err(Trouble::Foreign(
+            "it is the database of another program".to_owned(),
+        )),
+    }
+}

@@ -1,0 +1,254 @@
+//! Opens the file for the writer, and begins and ends its transactions.
+
+use std::collections::HashMap;
+use std::fs::Metadata;
+use std::hash::RandomState;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use mles_sansio::{DateCorrection, Input, Name};
+use rusqlite::Connection;
+
+use super::archive::Archive;
+use super::connection::{connect, has_tables};
+use super::flusher::Flusher;
+use super::lock::Lock;
+use super::pool::Open;
+use super::purge::{self, Purge};
+use super::sql::{PAGE_SIZE, checkpoint, number};
+use super::tables::window::Order;
+use super::tables::{create_tables, dates, stamps};
+use super::trouble::Trouble;
+use super::{read, wal};
+use crate::history::base::changes::Stored;
+use crate::history::base::location::{PENDING, folder_of, log_of};
+use crate::history::base::platform::Machine;
+
+mod care;
+mod changes;
+mod copies;
+mod insert;
+mod trim;
+
+/// An open file. Only one server has it open at a time; other programs may read it, and write to it for moments.
+#[derive(Debug)]
+pub(crate) struct Database {
+    /// Dropped before the connection.
+    readers: Option<Open>,
+    pub(crate) flusher: Flusher,
+    archive: Option<Archive>,
+    purge: purge::Purge,
+    /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
+    empty_log_at: Option<(Instant, Duration)>,
+    connection: Connection,
+    /// Dropped after the connection.
+    _lock: Lock,
+    path: PathBuf,
+    log_path: PathBuf,
+    /// Device and number of the file, and of the write-ahead log.
+    file: Option<(u64, u64)>,
+    log: Option<(u64, u64)>,
+    /// Ids of channels that the transaction uses.
+    channels: HashMap<Name, i64>,
+    /// Channels that users have deleted while the server runs, each with the time up to which nothing of it is written.
+    forgotten: HashMap<String, i64>,
+    /// The highest number of an entry so far. SQLite would use that of a deleted one again.
+    last_id: i64,
+    /// Numbers of entries that the node has dropped, the lowest last.
+    pub(crate) dropped: Vec<i64>,
+    /// Bytes in use above which the file has too many entries.
+    pub(crate) limit: u64,
+    /// The approximate size of the window's table, if the file has an archive.
+    window_bytes: u64,
+    /// The node's stamps at its start, until the first commit has stored them.
+    pub(crate) unstored_stamps: Option<String>,
+    hasher: RandomState,
+    machine: Machine,
+}
+
+impl Database {
+    /// Opens a file, or creates it. If another server has it open, it waits until `patience` is over.
+    pub(crate) fn open(
+        path: &Path,
+        mut patience: Duration,
+        machine: &Machine,
+    ) -> Result<Self, Trouble> {
+        let lock = loop {
+            match Lock::take(path) {
+                Err(Trouble::InUse) if !patience.is_zero() => {
+                    machine.sleep(LOCK_POLL_INTERVAL);
+                    patience = patience.saturating_sub(LOCK_POLL_INTERVAL);
+                }
+                Ok(_) if super::salvage::resume(path)? => {} // The lock was for the former file.
+                taken => break taken?,
+            }
+        };
+        let unsupported = lock.unsupported;
+        let opened = Self::open_locked(path, lock, machine);
+        match (unsupported, &opened) {
+            (None, _) => {}
+            (Some(error), Ok(_)) => tracing::warn!(
+                "--history-file: the disk of '{}' has no locks ({error}): let no other server use the file",
+                path.display()
+            ),
+            (Some(error), Err(trouble)) => {
+                let why = format!("{trouble}; its disk has no locks ({error}): use a local one");
+                return Err(Trouble::Passing(why));
+            }
+        }
+        opened
+    }
+
+    fn open_locked(path: &Path, lock: Lock, machine: &Machine) -> Result<Self, Trouble> {
+        // The folder shows that there was an archive.
+        if lock.database.metadata()?.len() == 0 && folder_of(path).join(PENDING).exists() {
+            return Err(Trouble::emptied());
+        }
+        let connection = connect(path)?;
+        match has_tables(&connection) {
+            // The file of another program must not be changed.
+            Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
+            tables => wal::check(path).and(tables)?,
+        };
+        connection.execute_batch(&format!(
+            "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
+             PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {LOG_KEPT};"
+        ))?;
+        create_tables(&connection)?;
+        let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
+        Ok(Self {
+            readers: None,
+            flusher: Flusher::new(path, machine)?,
+            machine: machine.clone(),
+            archive: None,
+            purge: Purge::open(&connection, path, machine)?,
+            empty_log_at: None,
+            connection,
+            file: identity(lock.database.metadata()),
+            _lock: lock,
+            path: path.to_owned(),
+            log_path: log_of(path),
+            log: identity(log_of(path).metadata()),
+            channels: HashMap::new(),
+            forgotten: HashMap::new(),
+            last_id,
+            dropped: Vec::new(),
+            limit: u64::MAX,
+            window_bytes: 0,
+            unstored_stamps: None,
+            hasher: RandomState::new(),
+        })
+    }
+
+    /// Whether it has never had an entry.
+    pub(crate) fn is_new(&self) -> bool {
+        self.last_id == 0
+    }
+
+    /// Whether the path still leads to this file and its write-ahead log: people may have deleted one of them.
+    pub(crate) fn is_in_place(&self) -> bool {
+        identity(self.path.metadata()) == self.file
+            && identity(self.log_path.metadata()) == self.log
+    }
+
+    /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
+    /// that is in its place now.
+    pub(crate) fn leave(self) {
+        // It fails if the disk is gone, and the log with it.
+        let _ = checkpoint(&self.connection, "TRUNCATE");
+    }
+
+    /// Bytes of the file, and of its write-ahead log.
+    pub(crate) fn sizes(&self) -> [u64; 2] {
+        [&self.path, &self.log_path].map(|path| path.metadata().map_or(0, |file| file.len()))
+    }
+
+    /// Drops the list of deleted channels. It is for a server that still has them in memory.
+    pub(crate) fn drop_forgotten(&self) -> Result<(), Trouble> {
+        self.connection.execute("DELETE FROM forgotten", [])?;
+        Ok(())
+    }
+
+    /// Passes deletions, entries and losses to `restore`.
+    pub(crate) fn read(&self, order: Order, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+        read::read(&self.connection, order, restore)
+    }
+
+    pub(crate) fn read_losses(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+        read::restore_losses(&self.connection, restore)
+    }
+
+    /// Begins a transaction, with new dates for what is in the file.
+    pub(crate) fn begin(&mut self, corrections: &[DateCorrection]) -> Result<(), Trouble> {
+        if !self.is_in_place() {
+            let gone = "it was deleted, or its disk is gone";
+            return Err(Trouble::Passing(gone.to_owned()));
+        }
+        if self._lock.database.metadata()?.len() == 0 {
+            return Err(Trouble::emptied());
+        }
+        self.connection
+            .prepare_cached("BEGIN IMMEDIATE")?
+            .execute([])?;
+        self.channels.clear();
+        let select = "SELECT channel, ts FROM forgotten";
+        let mut select = self.connection.prepare_cached(select)?;
+        let rows = select.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+        self.forgotten = rows.collect::<Result<_, _>>()?;
+        let mut corrections = corrections.iter();
+        corrections.try_for_each(|correction| self.correct_dates(correction))
+    }
+
+    /// Whether users have deleted the channel after this entry.
+    pub(crate) fn is_forgotten(&self, stored: &Stored) -> bool {
+        is_forgotten(&self.forgotten, stored)
+    }
+
+    /// Corrects the dates in the window's tables.
+    pub(crate) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
+        dates::correct_window(&self.connection, correction)
+    }
+
+    /// See [`stamps::record`].
+    pub(crate) fn record_stamps(&self, state: &str, is_clean: bool) -> Result<(), Trouble> {
+        stamps::record(&self.connection, state, is_clean)
+    }
+
+    pub(crate) fn commit(&mut self) -> Result<(), Trouble> {
+        if let Some(state) = &self.unstored_stamps {
+            self.record_stamps(state, false)?;
+        }
+        self.connection.prepare_cached("COMMIT")?.execute([])?;
+        self.unstored_stamps = None;
+        Ok(())
+    }
+
+    /// Ends a transaction without its changes, if there is one.
+    pub(crate) fn roll_back(&mut self) {
+        // It fails if there is none, or if SQLite has done it already.
+        let _ = self.connection.execute_batch("ROLLBACK");
+        self.purge.forget_transaction();
+        if let Some(archive) = &mut self.archive {
+            archive.forget_transaction(&self.connection);
+        }
+    }
+}
+
+fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
+    let until = forgotten.get(&*stored.channel);
+    until.is_some_and(|until| stored.record.ts as i64 <= *until)
+}
+
+/// Device and number of a file.
+pub(crate) fn identity(file: std::io::Result<Metadata>) -> Option<(u64, u64)> {
+    file.ok().map(|file| (file.dev(), file.ino()))
+}
+
+/// Bytes that the write-ahead log keeps when it begins again.
+pub(crate) const LOG_KEPT: u64 = 8 << 20;
+
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+#[cfg(test)]
+mod tests;

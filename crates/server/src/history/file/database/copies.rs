@@ -1,0 +1,51 @@
+//! Passes a peer's copies to the archive.
+
+use std::collections::BTreeMap;
+
+use mles_sansio::history::{Copies, HoleKind, Merge};
+use mles_sansio::{Name, NodeId};
+
+use super::Database;
+use crate::history::file::archive::write::Omissions;
+use crate::history::file::tables::deletions;
+use crate::history::file::trouble::Trouble;
+
+impl Database {
+    /// `None` if the file has no archive.
+    pub(crate) fn merge(&mut self, copies: Copies) -> Result<Option<Merge>, Trouble> {
+        let Some(archive) = &mut self.archive else {
+            return Ok(None);
+        };
+        let merge = archive.merge(&self.connection, copies)?;
+        deletions::record_losses(&self.connection, &skipped_by(&merge))?;
+        let expired = archive.keep_up(&self.connection, 2 * merge.messages.len() + 1)?;
+        deletions::remove_expired(&self.connection, &expired)?;
+        Ok(Some(merge))
+    }
+
+    pub(crate) fn take_omissions(&mut self) -> Omissions {
+        self.archive
+            .as_mut()
+            .map(|archive| std::mem::take(&mut archive.omissions))
+            .unwrap_or_default()
+    }
+}
+
+/// The expired messages before the copies. After a restart, the window gets the copies, and must know what it lacks.
+fn skipped_by(merge: &Merge) -> BTreeMap<(Name, NodeId), (u64, u64)> {
+    let expired = merge
+        .holes
+        .iter()
+        .filter(|(kind, _)| *kind == HoleKind::Expired);
+    let losses = expired.filter_map(|(_, end)| {
+        let copy = merge
+            .messages
+            .iter()
+            .find(|copy| copy.record.id().server == end.id.server)?;
+        Some((
+            (merge.channel.clone(), copy.record.origin),
+            (end.id.number, end.ts),
+        ))
+    });
+    losses.collect()
+}

@@ -1,0 +1,214 @@
+//! Deletions on a disk with little free space, one transaction at a time.
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use mles_sansio::access::Channels;
+use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
+use mles_sansio::{Entry, Frame, NodeId};
+
+use super::Database;
+use crate::history::base::changes::{Changes, Stored, Turn};
+use crate::history::base::platform::{Machine, Platform};
+use crate::history::base::selection::{Filter, Selection};
+use crate::history::config::ArchiveSettings;
+use crate::history::contents::export;
+use crate::history::file::connection::connect;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::purge::window_index;
+use crate::history::file::select::select;
+use crate::history::file::sql::number;
+use crate::history::file::vacuum;
+use crate::test_dir::TestDir;
+
+const FREE: u64 = 400_000;
+const ROWS: &str = "SELECT (SELECT count(*) FROM entry) + (SELECT count(*) FROM archived)";
+
+#[derive(Debug)]
+struct TightDisk;
+
+impl Platform for TightDisk {
+    fn free_space(&self, _: &Path) -> io::Result<u64> {
+        Ok(FREE)
+    }
+}
+
+fn open(folder: &TestDir) -> Database {
+    let (path, machine) = (
+        folder.path().join("history.db"),
+        Machine(Arc::new(TightDisk)),
+    );
+    let rules = vec![(Channels::Prefix("".into()), Retention::Forever)];
+    let settings = ArchiveSettings {
+        retentions: Arc::new(Retentions::new(rules)),
+        ..ArchiveSettings::default()
+    };
+    let mut database = Database::open(&path, Duration::ZERO, &machine).unwrap();
+    database
+        .open_archive(&settings, &Arc::new(ReadPool::new(&path)))
+        .unwrap();
+    database
+}
+
+/// Both tables get a message of 2,000 bytes for each date, numbered from 1.
+fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
+    let message = |(seq, ts)| {
+        let (origin, uid, frame) = (
+            NodeId(1 << 80),
+            "alice".into(),
+            Frame::binary(vec![7; 2000]),
+        );
+        Stored {
+            stamp: 0,
+            channel: "room".into(),
+            record: Entry {
+                origin,
+                seq,
+                ts,
+                uid,
+                frame,
+            }
+            .into(),
+            who: None,
+        }
+    };
+    let turn = Turn {
+        messages: (1..).zip(dates).map(message).collect(),
+        ..Turn::default()
+    };
+    let mut database = open(folder);
+    database.begin(&[]).unwrap();
+    database.insert(&turn.messages).unwrap();
+    database.apply(&turn, &Changes::default()).unwrap();
+    database.commit().unwrap();
+    vacuum::empty_log(&database.connection).unwrap();
+    database
+}
+
+fn prepare(database: &mut Database, range: Option<(u64, u64)>) {
+    let deletion = |(low, high)| Deletion::new("room".into(), IdRange::new(1, low, high), high);
+    let changes = Changes {
+        deletions: Vec::from_iter(range.map(deletion)),
+        ..Changes::default()
+    };
+    database.begin(&[]).unwrap();
+    database.apply(&Turn::default(), &changes).unwrap();
+}
+
+fn commit(database: &mut Database, range: Option<(u64, u64)>) {
+    prepare(database, range);
+    database.commit().unwrap();
+    let [_, log] = database.sizes();
+    assert!(log < FREE, "the log has {log} bytes");
+    database.tidy().unwrap();
+}
+
+/// Commits for as long as the database asks for it. Returns the number of rows that are left.
+fn finish(database: &mut Database) -> i64 {
+    for _ in 0..1000 {
+        let now = Instant::now();
+        if database.next_upkeep(now) > Some(now) {
+            return number(&database.connection, ROWS).unwrap();
+        }
+        commit(database, None);
+    }
+    panic!("the deletion does not end");
+}
+
+#[test]
+fn an_interrupted_deletion_hides_its_messages_and_continues() {
+    let folder = TestDir::new();
+    let mut database = filled(&folder, 1..=300);
+    commit(&mut database, Some((2, 299)));
+    assert!(number(&database.connection, ROWS).unwrap() > 500);
+    let mut exported = Vec::new();
+    let show = |entry: &Entry| {
+        exported.push(entry.seq);
+        true
+    };
+    export(&database.path, "room", show).unwrap();
+    assert_eq!(exported, [1, 300]);
+    drop(database);
+    let mut database = open(&folder);
+    assert_eq!(finish(&mut database), 4);
+    let bytes = number(&database.connection, "SELECT bytes FROM kept").unwrap();
+    assert_eq!(bytes, 2 * (2000 + 5 + 100));
+}
+
+#[test]
+fn a_step_that_is_rolled_back_is_repeated() {
+    let folder = TestDir::new();
+    let mut database = filled(&folder, 1..=12);
+    commit(&mut database, Some((1, 12)));
+    assert!(database.purge.has_work());
+    prepare(&mut database, None);
+    assert!(!database.purge.has_work());
+    database.roll_back();
+    assert_eq!(finish(&mut database), 0);
+}
+
+#[test]
+fn a_reader_pauses_a_long_deletion_but_not_that_of_one_message() {
+    let folder = TestDir::new();
+    let mut database = filled(&folder, 1..=300);
+    let reader = connect(&database.path).unwrap();
+    reader.execute_batch("BEGIN").unwrap();
+    number(&reader, ROWS).unwrap();
+    commit(&mut database, Some((1, 299)));
+    let rows = number(&database.connection, ROWS).unwrap();
+    commit(&mut database, None);
+    assert_eq!(finish(&mut database), rows);
+    commit(&mut database, Some((300, 300)));
+    assert_eq!(
+        number(&database.connection, "SELECT max(seq) FROM archived").unwrap(),
+        299
+    );
+    drop(reader);
+    database.empty_log_at.as_mut().unwrap().0 = Instant::now();
+    assert_eq!(finish(&mut database), 0);
+}
+
+#[test]
+fn the_ranges_of_old_messages_leave_out_a_newer_one_among_them() {
+    let folder = TestDir::new();
+    let database = filled(&folder, [10, 20, 90, 30, 40]);
+    database
+        .connection
+        .execute("DELETE FROM entry", [])
+        .unwrap();
+    let filter = Filter {
+        before: Some(40),
+        ..Filter::default()
+    };
+    let mut selection = Selection::default();
+    select(
+        &database.connection,
+        folder.path(),
+        &filter,
+        &mut |message| selection.add(&filter, &message),
+    )
+    .unwrap();
+    let deletions = selection.into_deletions(&filter);
+    let ranges = deletions
+        .iter()
+        .map(|deletion| deletion.range.low..=deletion.range.high);
+    assert_eq!(Vec::from_iter(ranges), [1..=2, 4..=4]);
+}
+
+#[test]
+fn a_series_of_deletions_reads_the_window_once() {
+    let folder = TestDir::new();
+    let mut database = filled(&folder, 1..=300);
+    let [first, second] = [10, 20].map(|number| {
+        commit(&mut database, Some((number, number)));
+        let scan = database
+            .connection
+            .prepare_cached(window_index::SCAN)
+            .unwrap();
+        scan.reset_status(rusqlite::StatementStatus::VmStep)
+    });
+    assert!(first > 300 && second < 30, "{first}, {second}");
+    assert_eq!(finish(&mut database), 2 * 298);
+}

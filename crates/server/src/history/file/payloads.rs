@@ -1,0 +1,201 @@
+//! Payloads that are stored apart, one file for each.
+//!
+//! A file is in the subfolder `pending` while its row is being added or removed. After the transaction, and after a
+//! crash, the row decides where the file belongs. No start ever has to list the main folder.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use mles_sansio::EntryId;
+use rusqlite::Connection;
+
+use super::tables::kept::key;
+use super::trouble::Trouble;
+use crate::history::base::health::FREE_MIN;
+use crate::history::base::location::{PENDING, folder_of, log_of};
+use crate::history::base::platform::Machine;
+
+pub(crate) mod fuzz;
+
+/// Larger payloads are stored apart, in bytes.
+pub(crate) const INLINE_MAX: usize = 16 << 10;
+
+/// Identifies a file by the id of its channel and of its message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FileId(pub(crate) i64, pub(crate) EntryId);
+
+impl FileId {
+    pub(crate) fn name(self) -> String {
+        format!("{}-{}", self.0, self.1)
+    }
+
+    fn parse(name: &str) -> Option<Self> {
+        let (channel, id) = name.split_once('-')?;
+        Some(Self(channel.parse().ok()?, EntryId::parse(id)?))
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Files {
+    pub(super) folder: PathBuf,
+    log: PathBuf,
+    pub(super) machine: Machine,
+    /// Whether `pending` may contain a file.
+    is_unsettled: bool,
+    /// Whether the last payload was left out for lack of space.
+    is_short_of_space: Arc<AtomicBool>,
+}
+
+impl Files {
+    /// For the history file at `path`.
+    pub(crate) fn new(path: &Path, is_short_of_space: Arc<AtomicBool>, machine: &Machine) -> Self {
+        Self {
+            folder: folder_of(path),
+            log: log_of(path),
+            machine: machine.clone(),
+            is_unsettled: true,
+            is_short_of_space,
+        }
+    }
+
+    pub(crate) fn create(&self) -> io::Result<()> {
+        let mut folders = DirBuilder::new();
+        folders
+            .recursive(true)
+            .mode(0o700)
+            .create(self.folder.join(PENDING))
+    }
+
+    pub(crate) fn has_space(&self) -> io::Result<bool> {
+        Ok(self.machine.free_space(&self.folder)? >= FREE_MIN)
+    }
+
+    /// Writes and syncs a payload. Returns false if the disk has too little space.
+    pub(crate) fn write(&mut self, id: FileId, payload: &[u8]) -> io::Result<bool> {
+        self.create()?;
+        let is_short = !self.has_space()?;
+        let was_short = self.is_short_of_space.swap(is_short, Ordering::Relaxed);
+        if is_short {
+            if !was_short {
+                tracing::warn!(
+                    "--keep: the disk of '{}' has less than 256 MiB free, so the archive stores no more photos and \
+                     files; free some space, or lower --keep-bytes",
+                    self.folder.display()
+                );
+            }
+            return Ok(false);
+        }
+        self.is_unsettled = true;
+        let mut options = File::options();
+        let options = options.write(true).create(true).truncate(true).mode(0o600);
+        let mut file = options.open(self.pending(id))?;
+        file.write_all(payload)?;
+        file.sync_all()?;
+        Ok(true)
+    }
+
+    /// Prepares the removal of a file.
+    pub(crate) fn retire(&mut self, id: FileId) -> io::Result<()> {
+        self.create()?;
+        self.is_unsettled = true;
+        unless_missing(fs::rename(self.folder.join(id.name()), self.pending(id))).map(drop)
+    }
+
+    /// Call it before the commit, so that no row outlives its new file in a power cut.
+    pub(crate) fn sync(&self) -> io::Result<()> {
+        match self.is_unsettled {
+            true => File::open(self.folder.join(PENDING))?.sync_all(),
+            false => Ok(()),
+        }
+    }
+
+    /// Moves each pending file into the main folder if a row needs it, and removes it otherwise.
+    pub(crate) fn settle(&mut self, connection: &Connection) -> Result<(), Trouble> {
+        if !self.is_unsettled {
+            return Ok(());
+        }
+        let select =
+            "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file = 1";
+        let mut select = connection.prepare_cached(select)?;
+        let pending = unless_missing(fs::read_dir(self.folder.join(PENDING)))?;
+        let pending: Vec<_> = pending.into_iter().flatten().collect::<Result<_, _>>()?;
+        // The rows must survive a power cut before their files move.
+        if !pending.is_empty() {
+            unless_missing(self.machine.sync_log(&self.log))?;
+        }
+        for file in pending {
+            let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse)
+            else {
+                continue;
+            };
+            match select.exists([channel, id.server as i64, id.number as i64])? {
+                true => fs::rename(file.path(), self.folder.join(file.file_name()))?,
+                false => fs::remove_file(file.path())?,
+            }
+        }
+        self.is_unsettled = false;
+        Ok(())
+    }
+
+    fn pending(&self, id: FileId) -> PathBuf {
+        self.folder.join(PENDING).join(id.name())
+    }
+}
+
+/// Moves the files that have no row into another folder.
+pub(crate) fn move_unused(
+    connection: &Connection,
+    folder: &Path,
+    to: &Path,
+) -> Result<(), Trouble> {
+    let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ?";
+    for file in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
+        let name = file?.file_name();
+        if let Some(FileId(channel, id)) = name.to_str().and_then(FileId::parse)
+            && !connection
+                .prepare_cached(select)?
+                .exists(key(channel, id))?
+        {
+            DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+            fs::rename(folder.join(&name), to.join(&name))?;
+        }
+    }
+    Ok(())
+}
+
+/// Calls `open` with the place of a file, which may move meanwhile. `None` if the file is gone.
+pub(crate) fn locate<T>(
+    folder: &Path,
+    id: FileId,
+    open: impl Fn(&Path) -> io::Result<T>,
+) -> io::Result<Option<T>> {
+    let (settled, pending) = (folder.join(id.name()), folder.join(PENDING).join(id.name()));
+    let mut attempts = [&settled, &pending, &settled].into_iter();
+    let found = attempts.find_map(|path| unless_missing(open(path)).transpose());
+    found.transpose()
+}
+
+/// Removes all files of a channel. No row may need them any more.
+pub(crate) fn remove_channel(folder: &Path, channel: i64) -> io::Result<()> {
+    for folder in [folder.to_owned(), folder.join(PENDING)] {
+        for file in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
+            let file = file?;
+            let id = file.file_name().to_str().and_then(FileId::parse);
+            if id.is_some_and(|id| id.0 == channel) {
+                unless_missing(fs::remove_file(file.path()))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}

@@ -1,0 +1,137 @@
+//! The connections on which other threads read the history file, while the writer has it open.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+use mles_common::io::thread::lock;
+use rusqlite::Connection;
+
+use super::archive::read::Channel;
+use super::connection::connect;
+use super::findings::Findings;
+use super::trouble::Trouble;
+use crate::history::base::location::folder_of;
+use crate::history::base::unavailable::Unavailable;
+
+/// Limit on the connections, and so on the queries that run at the same time.
+pub(crate) const READERS: usize = 2;
+
+/// Limit on the requests that wait for a connection, and on the time that they wait.
+const WAITING_MAX: usize = 64;
+const WAIT_MAX: Duration = Duration::from_secs(30);
+
+#[derive(Debug)]
+pub(crate) struct ReadPool {
+    path: PathBuf,
+    pub(crate) folder: PathBuf,
+    state: Mutex<State>,
+    returned: Condvar,
+    pub(crate) is_short_of_space: Arc<AtomicBool>,
+    pub(crate) findings: Findings,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    is_open: bool,
+    idle: Vec<Connection>,
+    busy: usize,
+    waiting: usize,
+}
+
+/// Lets others read until it is dropped. No connection may outlive the lock on the file.
+#[derive(Debug)]
+pub(crate) struct Open(Arc<ReadPool>);
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        let mut state = lock(&self.0.state);
+        state.is_open = false;
+        let waited = self.0.returned.wait_while(state, |state| state.busy > 0);
+        waited.unwrap_or_else(PoisonError::into_inner).idle.clear();
+    }
+}
+
+impl ReadPool {
+    pub(crate) fn new(path: &Path) -> Self {
+        Self {
+            path: path.to_owned(),
+            folder: folder_of(path),
+            state: Mutex::default(),
+            returned: Condvar::new(),
+            is_short_of_space: Arc::default(),
+            findings: Findings::default(),
+        }
+    }
+
+    pub(crate) fn open(self: &Arc<Self>) -> Open {
+        lock(&self.state).is_open = true;
+        Open(self.clone())
+    }
+
+    /// Runs a query in a transaction. An open transaction keeps the log from being emptied, so `query` must not wait
+    /// for a client.
+    pub(crate) fn read<T>(
+        &self,
+        may_refuse: bool,
+        query: impl FnOnce(&Connection) -> Result<T, Trouble>,
+    ) -> Result<T, Unavailable> {
+        let idle = self.borrow(may_refuse)?;
+        let mut connection = None;
+        let result = idle
+            .map_or_else(|| connect_to_read(&self.path), Ok)
+            .and_then(|opened| query(&*connection.insert(opened).transaction()?));
+        self.findings.note(result.as_ref().err());
+        let mut state = lock(&self.state);
+        state.idle.extend(connection);
+        state.busy -= 1;
+        self.returned.notify_all();
+        result.map_err(|trouble| Unavailable::Failed(trouble.to_string()))
+    }
+
+    /// Waits for a turn. Returns a connection if one is open already.
+    fn borrow(&self, may_refuse: bool) -> Result<Option<Connection>, Unavailable> {
+        let mut state = lock(&self.state);
+        if may_refuse && state.waiting >= WAITING_MAX {
+            return Err(Unavailable::Busy);
+        }
+        state.waiting += 1;
+        let is_taken = |state: &mut State| state.is_open && state.busy == READERS;
+        let waited = self.returned.wait_timeout_while(state, WAIT_MAX, is_taken);
+        let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);
+        state.waiting -= 1;
+        if !state.is_open {
+            return Err(Unavailable::Failed(
+                "the history file is not open".to_owned(),
+            ));
+        }
+        if waited.timed_out() {
+            return Err(Unavailable::Busy);
+        }
+        state.busy += 1;
+        Ok(state.idle.pop())
+    }
+
+    pub(crate) fn channel<T>(
+        &self,
+        name: &str,
+        query: impl FnOnce(&Channel<'_>) -> Result<T, Trouble>,
+    ) -> Result<T, Unavailable> {
+        self.read(true, |it| query(&self.rows(it, name)?))
+    }
+
+    pub(crate) fn rows<'a>(
+        &'a self,
+        connection: &'a Connection,
+        name: &'a str,
+    ) -> Result<Channel<'a>, Trouble> {
+        Ok(Channel::open(connection, &self.folder, name)?.reporting_to(&self.findings))
+    }
+}
+
+fn connect_to_read(path: &Path) -> Result<Connection, Trouble> {
+    let connection = connect(path)?;
+    connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
+    Ok(connection)
+}

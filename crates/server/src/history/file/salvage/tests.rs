@@ -1,0 +1,310 @@
+//! Damage to chosen pages of a file with 1,000 archived messages.
+
+use std::os::unix::fs::{FileExt, symlink};
+use std::sync::Arc;
+use std::time::Duration;
+
+use mles_sansio::access::Channels;
+use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
+use mles_sansio::{Entry, Frame, NodeId};
+
+use super::*;
+use crate::history::base::changes::{Changes, Stored, Turn};
+use crate::history::config::ArchiveSettings;
+use crate::history::file::database::Database;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::tables::deletions;
+use crate::test_dir::TestDir;
+
+const COUNT: &str = "SELECT count(*) FROM archived JOIN kept ON kept.id = channel JOIN origin USING (server) WHERE name = 'room'";
+
+struct Fixture {
+    path: PathBuf,
+    folder: TestDir,
+}
+
+/// Message 500 is in a payload file, and every other hundredth one has overflow pages.
+fn message(seq: u64) -> Stored {
+    let width = match seq {
+        500 => 20_000,
+        _ if seq.is_multiple_of(100) => 3000,
+        _ => 100,
+    };
+    let frame = Frame::text(format!("{:width$}", format!("<{seq}>")));
+    let entry = Entry {
+        origin: NodeId(7 << 80 | 9),
+        seq,
+        ts: 1000 + seq,
+        uid: format!("user{seq}.").into(),
+        frame,
+    };
+    Stored {
+        stamp: 0,
+        channel: "room".into(),
+        record: entry.into(),
+        who: None,
+    }
+}
+
+impl Fixture {
+    /// The window's table contains the last message.
+    fn new() -> Self {
+        let folder = TestDir::new();
+        let path = folder.path().join("history.db");
+        let rules = vec![(Channels::Prefix("".into()), Retention::Forever)];
+        let settings = ArchiveSettings {
+            retentions: Arc::new(Retentions::new(rules)),
+            ..ArchiveSettings::default()
+        };
+        let mut database = Database::open(&path, Duration::ZERO, &Machine::default()).unwrap();
+        database
+            .open_archive(&settings, &Arc::new(ReadPool::new(&path)))
+            .unwrap();
+        database.begin(&[]).unwrap();
+        database.insert(&[message(1000)]).unwrap();
+        let turn = Turn {
+            messages: (1..=1000).map(message).collect(),
+            ..Turn::default()
+        };
+        database.apply(&turn, &Changes::default()).unwrap();
+        database.commit().unwrap();
+        database.tidy().unwrap();
+        Self { path, folder }
+    }
+
+    fn execute(&self, sql: &str) {
+        connect(&self.path).unwrap().execute_batch(sql).unwrap();
+    }
+
+    fn number(&self, select: &str) -> i64 {
+        connect(&self.path)
+            .unwrap()
+            .query_row(select, [], |row| row.get(0))
+            .unwrap()
+    }
+
+    fn overwrite(&self, offset: usize, bytes: &[u8]) {
+        let file = File::options().write(true).open(&self.path).unwrap();
+        file.write_all_at(bytes, offset as u64).unwrap();
+    }
+
+    fn destroy_roots(&self, names: &[&str]) {
+        for name in names {
+            let page = self.number(&format!(
+                "SELECT rootpage FROM sqlite_schema WHERE name = '{name}'"
+            ));
+            self.overwrite((page as usize - 1) * 1024, &[0; 1024]);
+        }
+    }
+
+    fn alter(&self, text: &str) {
+        for offset in memchr::memmem::find_iter(&fs::read(&self.path).unwrap(), text) {
+            self.overwrite(offset, b"?");
+        }
+    }
+
+    /// Checks the file as if it were large.
+    fn is_intact(&self) -> bool {
+        let readers = Arc::new(ReadPool::new(&self.path));
+        let _open = readers.open();
+        check::check(&readers, &folder_of(&self.path), false, 0).is_ok()
+    }
+
+    /// Returns the number of lost messages, and whether more may be lost.
+    fn salvage(&self) -> (u64, bool) {
+        assert!(!self.is_intact());
+        let mut replacement = Replacement::create(&self.path, &Machine::default()).unwrap();
+        replacement
+            .fill(&File::open(&self.path).unwrap(), 5000)
+            .unwrap();
+        let result = replacement.result;
+        replacement.install().unwrap();
+        assert!(self.is_intact());
+        (result.lost, result.may_lack_more)
+    }
+}
+
+#[test]
+fn pages_without_messages_cost_no_message() {
+    for roots in [
+        &["archived"][..],
+        &["archived_by_time"],
+        &["archived_by_id"],
+        &["archived_files"],
+        &["kept"],
+        &["kept", "sqlite_autoindex_kept_1", "origin"],
+        &["origin", "entry"],
+    ] {
+        let file = Fixture::new();
+        let bytes = file.number("SELECT bytes FROM kept");
+        file.destroy_roots(roots);
+        assert_eq!(file.salvage().0, 0, "{roots:?}");
+        assert_eq!(file.number(COUNT), 1000, "{roots:?}");
+        assert_eq!(file.number("SELECT bytes FROM kept"), bytes);
+    }
+}
+
+#[test]
+fn the_archive_names_a_channel_of_the_window_unless_two_channels_match() {
+    let twin = "INSERT INTO entry (channel, origin, seq, ts, uid, payload) \
+                SELECT 2, origin, seq, ts, uid, payload FROM entry";
+    for (has_twin, rows) in [(false, 1), (true, 0)] {
+        let file = Fixture::new();
+        file.execute("INSERT INTO guard SELECT 'deferred ' || id, 1 FROM kept");
+        if has_twin {
+            file.execute(twin);
+        }
+        file.destroy_roots(&["channel", "sqlite_autoindex_channel_1"]);
+        assert_eq!(file.salvage(), (0, has_twin));
+        let named = "SELECT count(*) FROM message WHERE channel = 'room'";
+        assert_eq!(file.number(named), rows);
+    }
+}
+
+#[test]
+fn a_message_with_a_payload_file_names_a_deferred_channel() {
+    let file = Fixture::new();
+    file.execute("INSERT INTO guard SELECT 'deferred ' || id, 1 FROM kept");
+    file.execute(
+        "UPDATE entry SET seq = 500, ts = 1500, uid = 'user500.', checksum = NULL, \
+         payload = format('%-20000s', '<500>')",
+    );
+    file.destroy_roots(&["channel", "sqlite_autoindex_channel_1"]);
+    file.salvage();
+    let named = "SELECT count(*) FROM message WHERE channel = 'room'";
+    assert_eq!(file.number(named), 1);
+}
+
+#[test]
+fn a_repeated_row_id_costs_no_message_and_hides_no_loss() {
+    let file = Fixture::new();
+    file.alter("<997>");
+    let bytes = fs::read(&file.path).unwrap();
+    for name in memchr::memmem::find_iter(&bytes, "user998.") {
+        // The row id precedes the record, and 998 is 7 * 128 + 0x66.
+        let id = memchr::memmem::rfind(&bytes[..name], &[0x87, 0x66]).unwrap();
+        file.overwrite(id, &[0x87, 0x64]);
+    }
+    assert_eq!(file.salvage(), (1, false));
+    assert_eq!(file.number(COUNT), 999);
+    assert_eq!(file.number("SELECT seq FROM hole"), 997);
+}
+
+#[test]
+fn an_altered_deletion_removes_no_further_messages() {
+    let file = Fixture::new();
+    let deletions =
+        [300, 400].map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
+    deletions::record(&connect(&file.path).unwrap(), &deletions).unwrap();
+    file.execute("UPDATE deletion SET high = 900 WHERE low = 400");
+    file.salvage();
+    assert_eq!(file.number("SELECT max(high) FROM deleting"), 300);
+}
+
+#[test]
+fn a_lost_header_costs_no_message() {
+    let file = Fixture::new();
+    file.overwrite(0, &[b'x'; 1024]);
+    assert_eq!(file.salvage(), (0, false));
+    assert_eq!(file.number(COUNT), 1000);
+}
+
+#[test]
+fn each_run_of_altered_messages_becomes_a_hole() {
+    let file = Fixture::new();
+    for text in ["<41>", "<42>", "user500."] {
+        file.alter(text);
+    }
+    assert_eq!(file.salvage(), (3, false));
+    assert_eq!(file.number(COUNT), 997);
+    assert_eq!(
+        file.number(
+            "SELECT group_concat(seq || ' at ' || ts) = '42 at 1042,500 at 1500' FROM hole"
+        ),
+        1
+    );
+    assert!(
+        file.folder
+            .path()
+            .join("history.db.damaged-files/1-000000000007.500")
+            .exists()
+    );
+}
+
+#[test]
+fn without_indexes_a_skipped_number_becomes_a_hole() {
+    let file = Fixture::new();
+    file.alter("<42>");
+    file.destroy_roots(&["archived_by_time", "archived_by_id"]);
+    assert_eq!(file.salvage(), (0, true));
+    assert_eq!(file.number("SELECT sum(seq) FROM hole"), 42);
+}
+
+#[test]
+fn deleted_rows_do_not_return_from_free_pages() {
+    // The header contains the start of the list of free pages.
+    for lost_header in [0, 100] {
+        let file = Fixture::new();
+        file.execute("DELETE FROM archived WHERE seq <= 400");
+        file.destroy_roots(&["archived"]);
+        file.overwrite(0, &vec![0; lost_header]);
+        file.salvage();
+        assert_eq!(file.number(COUNT), 600);
+    }
+}
+
+#[test]
+fn changed_dates_and_rows_without_checksums_are_no_damage() {
+    let file = Fixture::new();
+    file.execute("UPDATE archived SET ts = ts + 1, who = 'bob', has_file = NULL, checksum = iif(seq < 9, NULL, checksum)");
+    assert!(file.is_intact());
+    file.execute(
+        "ALTER TABLE archived DROP COLUMN file_checksum; ALTER TABLE archived DROP COLUMN checksum",
+    );
+    file.destroy_roots(&["archived"]);
+    assert_eq!(file.salvage(), (0, false));
+    assert_eq!(file.number(COUNT), 1000);
+}
+
+#[test]
+fn unknown_tables_and_the_log_are_copied() {
+    let file = Fixture::new();
+    file.alter("<42>");
+    // An open connection keeps its transactions in the log.
+    let other = connect(&file.path).unwrap();
+    other.execute_batch(
+        "CREATE TABLE later (value INTEGER, name TEXT, low INTEGER, PRIMARY KEY (low, name)) WITHOUT ROWID; \
+         INSERT INTO later SELECT -seq, uid, ts FROM archived",
+    ).unwrap();
+    file.salvage();
+    assert_eq!(
+        file.number("SELECT count(*) FROM later WHERE low + value = 1000 AND name LIKE 'user%'"),
+        1000
+    );
+}
+
+#[test]
+fn a_symbolic_link_stays() {
+    let (file, disk) = (Fixture::new(), TestDir::new());
+    fs::rename(&file.path, disk.path().join("real.db")).unwrap();
+    symlink(disk.path().join("real.db"), &file.path).unwrap();
+    file.alter("<42>");
+    file.salvage();
+    assert!(file.path.is_symlink() && disk.path().join("real.db.damaged").exists());
+}
+
+#[test]
+fn a_file_that_is_cut_short_has_lost_an_unknown_number() {
+    let fixture = Fixture::new();
+    let file = File::options().write(true).open(&fixture.path).unwrap();
+    file.set_len(file.metadata().unwrap().len() / 4).unwrap();
+    fixture.alter("<2>");
+    let (lost, may_lack_more) = fixture.salvage();
+    assert!(lost > 0 && lost as i64 + fixture.number(COUNT) < 900);
+    let text = Salvaged {
+        lost,
+        may_lack_more,
+    }
+    .to_string();
+    assert!(text.contains("unknown number"), "{text}");
+}

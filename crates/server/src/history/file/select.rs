@@ -1,0 +1,140 @@
+//! Searches the whole file for the messages of a filter.
+
+use std::collections::{BTreeMap, HashSet};
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::path::Path;
+
+use mles_sansio::{EntryId, Name, Sent};
+use rusqlite::Connection;
+
+use super::archive::read::Channel;
+use super::tables::kept::has_archive;
+use super::tables::window::stored;
+use super::trouble::Trouble;
+use crate::history::base::selection::{Candidate, Filter};
+
+/// Passes at least those messages to `visit` that match the filter.
+pub(crate) fn select(
+    connection: &Connection,
+    folder: &Path,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    select_from_window(connection, filter, visit)?;
+    match has_archive(connection)? {
+        true => select_from_archive(connection, folder, filter, visit),
+        false => Ok(()),
+    }
+}
+
+fn select_from_window(
+    connection: &Connection,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    let select = "SELECT entry.id, name FROM entry JOIN channel ON channel.id = entry.channel \
+                  WHERE name = ifnull(?1, name) AND uid = ifnull(?2, uid) AND (?3 IS NULL OR who = ?3)";
+    let mut select = connection.prepare(select)?;
+    let mut rows = select.query([&filter.channel, &filter.name, &filter.who])?;
+    let mut uids = HashSet::new();
+    while let Some(row) = rows.next()? {
+        let channel = Name::from(row.get::<_, String>(1)?);
+        let stored = stored(connection, row.get(0)?, &channel, &mut uids)?;
+        if let Some(it) = stored.filter(|it| filter.includes_joins || !it.is_announcement()) {
+            visit(Candidate::of(&it.channel, &it.record, it.who.as_deref()));
+        }
+    }
+    Ok(())
+}
+
+fn select_from_archive(
+    connection: &Connection,
+    folder: &Path,
+    filter: &Filter,
+    visit: &mut dyn FnMut(Candidate<'_>),
+) -> Result<(), Trouble> {
+    let mut select =
+        connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
+    let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
+    let (condition, values) = match filter.id.filter(|_| filter.editor.is_none()) {
+        Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
+        None => (
+            "ts BETWEEN ? AND ?",
+            [filter.since.unwrap_or(0), filter.latest()],
+        ),
+    };
+    let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
+    let content = filter
+        .editor
+        .as_ref()
+        .map_or("NULL, NULL", |_| "payload, has_file");
+    let select = format!(
+        "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE channel = ? AND {condition}"
+    );
+    let mut select = connection.prepare(&select)?;
+    for channel in channels {
+        let (channel, name): (i64, String) = channel?;
+        let (name, mut rows) = (Name::from(name), select.query([channel, first, second])?);
+        let mut highest = BTreeMap::new();
+        while let Some(row) = rows.next()? {
+            let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
+            let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
+            let id = EntryId {
+                server: number(0)?,
+                number: number(1)?,
+            };
+            let known = highest.entry(id.server).or_default();
+            *known = id.number.max(*known);
+            let file = match text(6)?.and(row.get::<_, Option<bool>>(7)?) {
+                Some(true) => Channel::open(connection, folder, &name)?.open_payload(id)?,
+                Some(false) | None => None,
+            };
+            let file_end = file.map(end_of).transpose()?;
+            visit(Candidate {
+                channel: &name,
+                id,
+                ts: number(2)?,
+                uid: text(3)?.unwrap_or_default(),
+                who: text(4)?,
+                sent: text(5)?.and_then(Sent::parse),
+                text_end: file_end
+                    .as_deref()
+                    .unwrap_or(text(6)?.unwrap_or_default().as_bytes()),
+            });
+        }
+        // The selection makes one range of the oldest messages, unless a newer message is among their numbers.
+        for (server, high) in highest
+            .into_iter()
+            .filter(|_| filter.selects_oldest() && filter.latest() < u64::MAX)
+        {
+            let newer = "SELECT seq, ts FROM archived INDEXED BY archived_by_id \
+                         WHERE channel = ? AND server = ? AND seq < ? AND ts > ? ORDER BY seq LIMIT 1";
+            let mut newer = connection.prepare_cached(newer)?;
+            if let Some(row) = newer
+                .query([channel, server as i64, high as i64, second])?
+                .next()?
+            {
+                let (number, ts) = (row.get::<_, i64>(0)? as u64, row.get::<_, i64>(1)? as u64);
+                visit(Candidate {
+                    channel: &name,
+                    id: EntryId { server, number },
+                    ts,
+                    uid: "",
+                    who: None,
+                    sent: None,
+                    text_end: &[],
+                });
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Enough of a payload for the marker of an edit.
+fn end_of(mut file: File) -> io::Result<Vec<u8>> {
+    let mut end = Vec::new();
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(64)))?;
+    file.read_to_end(&mut end)?;
+    Ok(end)
+}

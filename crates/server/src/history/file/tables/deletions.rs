@@ -1,0 +1,157 @@
+//! Deletions and losses in the file.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use mles_sansio::history::{self, Deletion, Loss};
+use mles_sansio::{Input, Name, NodeId};
+use rusqlite::types::ValueRef;
+use rusqlite::{Connection, params};
+
+use super::window::stored;
+use crate::history::base::changes::{Changes, Stored};
+use crate::history::file::checksum;
+use crate::history::file::sql::number;
+use crate::history::file::trouble::Trouble;
+
+/// The table keeps this many records, which is more than the node does (V3.7).
+const RECORDS_MAX: i64 = 60_000;
+
+/// Creates the tables, unless the file has them.
+pub(crate) fn add_tables(connection: &Connection) -> Result<(), Trouble> {
+    Ok(connection.execute_batch(include_str!("deletions.sql"))?)
+}
+
+/// `None` if the row is altered. The table has no checksum, but each record repeats the other columns.
+pub(crate) fn parse([channel, server, low, high, record]: [ValueRef<'_>; 5]) -> Option<Deletion> {
+    let deletion = Deletion::parse(record.as_str().ok()?)?;
+    let range = deletion.range;
+    let ids = [range.server, range.low, range.high].map(|number| ValueRef::Integer(number as i64));
+    (channel == ValueRef::Text(deletion.channel.as_bytes()) && ids == [server, low, high])
+        .then_some(deletion)
+}
+
+/// Adds records to the log, unless it has them.
+pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<(), Trouble> {
+    if deletions.is_empty() {
+        return Ok(());
+    }
+    let insert = "INSERT OR IGNORE INTO deletion VALUES (?, ?, ?, ?, ?, ?)";
+    let mut insert = connection.prepare_cached(insert)?;
+    for it in deletions {
+        let [server, low, high, ts] =
+            [it.range.server, it.range.low, it.range.high, it.ts].map(|number| number as i64);
+        insert.execute(params![&*it.channel, server, low, high, ts, it.to_string()])?;
+    }
+    let count = number(connection, "SELECT count(*) FROM deletion")?;
+    if count > RECORDS_MAX {
+        let prune =
+            "DELETE FROM deletion WHERE rowid IN (SELECT rowid FROM deletion ORDER BY ts LIMIT ?)";
+        connection.execute(prune, [count - RECORDS_MAX])?;
+    }
+    Ok(())
+}
+
+/// If the last messages of a loss are deleted, makes the loss end before them. Call it after [`record`], for a channel
+/// that is not kept. An archive that adopts the channel later records no hole for a loss whose last message is deleted.
+pub(crate) fn shorten_loss(connection: &Connection, deletion: &Deletion) -> Result<(), Trouble> {
+    let before = "(SELECT min(low) - 1 FROM deletion \
+                  WHERE channel = ?1 AND server = ?2 AND lost.seq BETWEEN low AND high)";
+    let update = format!(
+        "UPDATE lost SET seq = {before} WHERE channel = ?1 AND substr(origin, 1, 6) = ?3 AND {before} > 0"
+    );
+    let (channel, server) = (&*deletion.channel, deletion.range.server);
+    let values = params![channel, server as i64, &server.to_be_bytes()[2..]];
+    let mut update = connection.prepare_cached(&update)?;
+    // Another deleted range may end just before this one.
+    while update.execute(values)? > 0 {}
+    Ok(())
+}
+
+/// Removes the entries before each channel's time from the window's table, and records their messages as lost.
+/// The table has no index, so the channels share one scan.
+pub(crate) fn remove_expired(
+    connection: &Connection,
+    cutoffs: &[(Name, u64)],
+) -> Result<(), Trouble> {
+    let mut by_id: HashMap<i64, (&Name, u64)> = HashMap::new();
+    for (name, cutoff) in cutoffs {
+        let mut select = connection.prepare_cached("SELECT id FROM channel WHERE name = ?")?;
+        for id in select.query_map([&**name], |row| row.get(0))? {
+            by_id.insert(id?, (name, *cutoff));
+        }
+    }
+    if by_id.is_empty() {
+        return Ok(());
+    }
+    let mut select = connection.prepare_cached("SELECT id, channel, ts FROM entry")?;
+    let (mut rows, mut found) = (select.query([])?, Vec::<(i64, &Name)>::new());
+    while let Some(row) = rows.next()? {
+        if let Some((name, cutoff)) = row.get(1).ok().and_then(|channel: i64| by_id.get(&channel))
+            && row.get::<_, i64>(2).is_ok_and(|ts| (ts as u64) < *cutoff)
+        {
+            found.push((row.get(0)?, name));
+        }
+    }
+    let (mut changes, mut uids) = (Changes::default(), HashSet::new());
+    let mut delete = connection.prepare_cached("DELETE FROM entry WHERE id = ?")?;
+    for (id, name) in found {
+        let entry = stored(connection, id, name, &mut uids)?;
+        if let Some(Stored { record, .. }) = entry.filter(|entry| !entry.is_announcement()) {
+            changes.add_loss(name.clone(), record.origin, (record.seq, record.ts));
+        }
+        delete.execute([id])?;
+    }
+    record_losses(connection, &changes.losses)
+}
+
+/// Stores the number and time of the newest lost message of each channel and origin.
+pub(crate) fn record_losses(
+    connection: &Connection,
+    losses: &BTreeMap<(Name, NodeId), (u64, u64)>,
+) -> Result<(), Trouble> {
+    let upsert = "INSERT INTO lost VALUES (?, ?, ?, ?) \
+                  ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq), ts = excluded.ts \
+                  WHERE excluded.seq > seq OR excluded.ts > ts";
+    for ((channel, origin), (seq, ts)) in losses {
+        let values = params![&**channel, origin.0.to_be_bytes(), *seq as i64, *ts as i64];
+        connection.prepare_cached(upsert)?.execute(values)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn read_deletions(
+    connection: &Connection,
+    restore: &mut dyn FnMut(Input),
+) -> Result<(), Trouble> {
+    if !connection.table_exists(None, "deletion")? {
+        return Ok(());
+    }
+    let mut select = connection
+        .prepare("SELECT channel, server, low, high, record FROM deletion ORDER BY rowid")?;
+    let mut rows = select.query([])?;
+    while let Some(row) = rows.next()? {
+        if let Some(deletion) = parse(checksum::values(row)?) {
+            restore(history::Input::RestoreDeletion(deletion).into());
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble> {
+    if !connection.table_exists(None, "lost")? {
+        return Ok(Vec::new());
+    }
+    let mut select = connection.prepare("SELECT channel, origin, seq, ts FROM lost ORDER BY ts")?;
+    let losses = select.query_map([], |row| {
+        let parse = || {
+            let (channel, origin): (String, _) = (row.get(0).ok()?, row.get(1).ok()?);
+            let number = |column| u64::try_from(row.get::<_, i64>(column).ok()?).ok();
+            let origin = NodeId(u128::from_be_bytes(origin));
+            Some(Loss::new(channel.into(), origin, number(2)?, number(3)?))
+        };
+        Ok(parse())
+    })?;
+    losses
+        .map(|loss| loss?.ok_or_else(|| Trouble::altered("lost")))
+        .collect()
+}

@@ -1,0 +1,47 @@
+//! The channels that `--expect` watches, and their raised alarms.
+
+use std::collections::HashMap;
+
+use mles_sansio::silence::{self, Watch};
+use mles_sansio::{Input, Name};
+use rusqlite::{Connection, params};
+
+use crate::history::file::trouble::Trouble;
+
+/// A file gets the table with its first watch. Earlier programs ignore it.
+const TABLE: &str = "CREATE TABLE IF NOT EXISTS watch (channel TEXT PRIMARY KEY, silent_since INTEGER) WITHOUT ROWID";
+
+pub(crate) fn record(
+    connection: &Connection,
+    watches: &HashMap<Name, Option<Watch>>,
+) -> Result<(), Trouble> {
+    if watches.is_empty() {
+        return Ok(());
+    }
+    connection.execute_batch(TABLE)?;
+    let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO watch VALUES (?, ?)")?;
+    let mut delete = connection.prepare_cached("DELETE FROM watch WHERE channel = ?")?;
+    for (channel, watch) in watches {
+        match watch {
+            Some(it) => insert.execute(params![&**channel, it.silent_since.map(|ts| ts as i64)])?,
+            None => delete.execute([&**channel])?,
+        };
+    }
+    Ok(())
+}
+
+pub(crate) fn read(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+    if !connection.table_exists(None, "watch")? {
+        return Ok(());
+    }
+    let mut select = connection.prepare("SELECT channel, silent_since FROM watch")?;
+    let mut rows = select.query([])?;
+    while let Some(row) = rows.next()? {
+        // Rows that no server has written are left out.
+        if let (Ok(channel), Ok(since)) = (row.get_ref(0)?.as_str(), row.get::<_, Option<i64>>(1)) {
+            let watch = Watch::new(channel.into(), since.map(i64::unsigned_abs));
+            restore(silence::Input::Restore(watch).into());
+        }
+    }
+    Ok(())
+}

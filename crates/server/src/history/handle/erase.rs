@@ -1,0 +1,170 @@
+//! Finds and deletes the messages that the operator selects with `mles erase`.
+
+use std::time::Duration;
+
+use mles_sansio::Event;
+
+use super::History;
+use crate::history::base::changes::HOUR;
+use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
+use crate::history::base::selection::{Count, Filter, Selection};
+
+/// Deletions that the node applies at once.
+const PART: usize = 500;
+
+/// How long the history file may take for one commit.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How often the command looks at the writer's progress, and after how many looks without any it stops waiting.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const IDLE_POLLS_MAX: u32 = 300;
+
+const PAUSED: &str = "the disk is full or slow, or another program is reading the file; the server removes the \
+                      remaining messages from the file as soon as it can";
+const STOPPING: &str = "the server is stopping";
+const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow; if the disk is \
+                            full, free about 32 MiB, and repeat the command";
+
+/// The result of a deletion that the node has applied.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Erased {
+    pub(crate) count: Count,
+    /// An error says why the history file does not have the deletion yet.
+    pub(crate) stored: Result<(), String>,
+    /// An error says why deleted text may remain in unused parts of the file.
+    pub(crate) overwritten: Result<(), String>,
+}
+
+/// Any thread but the node's may use it. Both methods block, and an error is one sentence for the operator.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Eraser(pub(crate) History);
+
+impl Eraser {
+    pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
+        let (selection, _) = self.select(filter)?;
+        // A confirmed deletion ends at the newest counted message. It would spare uncounted ones, and still succeed.
+        match selection.has_doubtful_dates {
+            true => Err(NOT_WRITABLE.to_owned()),
+            false => Ok(selection.count()),
+        }
+    }
+
+    /// With `rewrites`, its time depends on the size of the history file, and can be minutes.
+    pub(crate) fn erase(
+        &self,
+        filter: &Filter,
+        rewrites: bool,
+        progress: OnProgress<'_>,
+    ) -> Result<Erased, String> {
+        progress(Progress::begin(SEARCHING));
+        let (selection, is_complete) = self.select(filter)?;
+        let count = selection.count();
+        let mut stored = if is_complete {
+            Ok(())
+        } else {
+            Err(NOT_WRITABLE.to_owned())
+        };
+        if let Some(channel) = filter.whole_channel() {
+            self.0
+                .inbox
+                .send(mles_sansio::silence::Input::Forget(channel.into()));
+        }
+        let deletions = selection.into_deletions(filter);
+        for (index, part) in deletions.chunks(PART).enumerate() {
+            progress(Progress::part(
+                "Deleting messages",
+                (index * PART) as u64,
+                deletions.len() as u64,
+            ));
+            let commit = self.0.erase(part.to_vec()).ok_or(STOPPING)?;
+            if stored.is_ok()
+                && commit.is_some_and(|it| self.0.machine.receive(&it, COMMIT_TIMEOUT).is_err())
+            {
+                stored = Err(NOT_WRITABLE.to_owned());
+            }
+        }
+        let overwritten = stored
+            .clone()
+            .and_then(|()| self.overwrite(rewrites, progress));
+        Ok(Erased {
+            count,
+            stored,
+            overwritten,
+        })
+    }
+
+    /// Waits until the writer has removed the rows of all deleted messages.
+    fn overwrite(&self, rewrites: bool, progress: OnProgress<'_>) -> Result<(), String> {
+        let (Some((queue, reader)), machine) = (&self.0.file, &self.0.machine) else {
+            return Ok(());
+        };
+        let remaining = || reader.remaining_deleted().map_err(|why| why.to_string());
+        let total = remaining()?;
+        let (mut left, mut idle_polls) = (total, 0);
+        while left > 0 {
+            if idle_polls == IDLE_POLLS_MAX {
+                return Err(PAUSED.to_owned());
+            }
+            progress(Progress::part(REMOVING, total.saturating_sub(left), total));
+            machine.sleep(POLL_INTERVAL);
+            let earlier = std::mem::replace(&mut left, remaining()?);
+            idle_polls = if left == earlier { idle_polls + 1 } else { 0 };
+        }
+        if !rewrites {
+            return Ok(());
+        }
+        progress(Progress::begin(REWRITING));
+        machine
+            .receive(&queue.vacuum(), Duration::MAX)
+            .map_err(|_| STOPPING)?
+    }
+
+    /// Also returns whether the selection is complete. It is not while messages wait for the archive.
+    fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+        let (selection, is_complete) = self.search(filter)?;
+        match selection.author {
+            None => Ok((selection, is_complete)),
+            editor => self.search(&Filter {
+                editor,
+                ..filter.clone()
+            }),
+        }
+    }
+
+    fn search(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+        let is_archived = |channel: &str| self.0.retentions.kept(channel).is_some();
+        if self.0.remote.is_some() && filter.channel.as_deref().is_none_or(is_archived) {
+            return Err(
+                "this server has no archive of its own: run the command on the archive server"
+                    .to_owned(),
+            );
+        }
+        let copy = filter.clone();
+        let selection = self.0.ask(move |thread| {
+            thread.step(Event::Timeout.into()); // It corrects dates if the clock has been set.
+            Selection::of_window(thread.node(), &copy)
+        });
+        let mut selection = selection.ok_or(STOPPING)?;
+        let mut is_complete = true;
+        if let Some((queue, reader)) = &self.0.file {
+            let commits = queue.commit_all(|_| true);
+            is_complete = commits
+                .iter()
+                .all(|it| self.0.machine.receive(it, COMMIT_TIMEOUT).is_ok());
+            // A file that can't be written may lack a correction of its dates, so old messages would look recent.
+            let latest_right = match is_complete || filter.since.is_none() {
+                true => u64::MAX,
+                false => self.0.machine.unix() + HOUR,
+            };
+            let found = reader.select(filter, &mut |message| {
+                if message.ts <= latest_right {
+                    selection.add(filter, &message);
+                } else {
+                    selection.has_doubtful_dates = true;
+                }
+            });
+            found.map_err(|why| format!("the server can't read the history file: {why}"))?;
+        }
+        Ok((selection, is_complete))
+    }
+}

@@ -1,0 +1,233 @@
+//! Gives a request its view of a channel, and deletes for it (spec: V6).
+
+use std::time::Duration;
+
+use mles_sansio::access::Rights;
+use mles_sansio::history::{self, DeleteRefusal, Deletion, Position, Retention};
+use mles_sansio::internal::{Coverage, Found, Page, Queries, View, Visitor};
+use mles_sansio::publish::{Caller, Rejection};
+use mles_sansio::{EntryId, Name, Output, Record};
+
+use super::submission::COMMIT_TIMEOUT;
+use super::{Commit, History};
+use crate::history::base::unavailable::Unavailable;
+use crate::history::readers::{FileReader, Payload};
+
+/// Time between two questions to the archive server whether it has stored a deletion.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A caller with the permission to read, and what it sees.
+pub(crate) struct Reading<'a> {
+    history: &'a History,
+    pub(crate) caller: Caller,
+    pub(crate) view: View<ChannelReader<'a>>,
+}
+
+/// One channel of the archive.
+pub(crate) struct ChannelReader<'a> {
+    pub(crate) reader: &'a dyn FileReader,
+    channel: Name,
+}
+
+impl Queries for ChannelReader<'_> {
+    type Error = Unavailable;
+
+    fn scan_back(
+        &self,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
+    ) -> Result<Vec<u64>, Unavailable> {
+        self.reader.scan_back(&self.channel, before, floor, visit)
+    }
+
+    fn find(&self, id: EntryId) -> Result<Found, Unavailable> {
+        self.reader.find(&self.channel, id)
+    }
+
+    fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
+        self.reader.unseen(&self.channel, ids)
+    }
+}
+
+/// Why a request gets no messages.
+#[derive(Debug)]
+pub(crate) enum ReadError {
+    Rejected(Rejection),
+    Unavailable(Unavailable),
+}
+
+/// The parameters of a request for `/messages` that select its replay.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Replay<'a> {
+    pub(crate) since: &'a [EntryId],
+    pub(crate) last: Option<u64>,
+    pub(crate) start: Option<u64>,
+    pub(crate) stubs: Option<u64>,
+}
+
+impl History {
+    /// Checks the caller's permission to read.
+    pub(crate) fn reading(&self, mut caller: Caller) -> Result<Reading<'_>, Rejection> {
+        caller.user = None; // A reader takes no name.
+        let (reader, channel) = (caller.clone(), caller.channel.clone());
+        let window = self.ask(move |thread| {
+            // This step corrects dates if the clock has been set.
+            let identity = thread.identify(reader.clone(), Rights::Read)?;
+            thread.count_use(Ok(&identity));
+            let (node, now) = (thread.node(), thread.now());
+            node.window(now, &reader)
+        });
+        let window = window.ok_or(Rejection::ShuttingDown)??;
+        let archive = self.archive(&channel);
+        let coverage = match archive {
+            Some(_) if self.remote.is_some() => Coverage::Remote,
+            Some((keep, _)) if self.flush(&channel) && keep.keeps_older() => Coverage::Complete,
+            Some(_) | None => Coverage::Behind,
+        };
+        let archive = archive.map(|(_, reader)| ChannelReader { reader, channel });
+        Ok(Reading {
+            history: self,
+            caller,
+            view: View {
+                window,
+                archive,
+                coverage,
+            },
+        })
+    }
+
+    /// The header fields that let a reader of `/messages` reach the archive (V6.3), and whether its replay follows a
+    /// gap that the node does not know of.
+    pub(crate) fn replay_fields(
+        &self,
+        caller: &Caller,
+        replay: Replay<'_>,
+    ) -> Result<(String, bool), ReadError> {
+        let Replay {
+            since,
+            last,
+            mut start,
+            stubs,
+        } = replay;
+        let keep = self.archive(&caller.channel).map(|(keep, _)| keep);
+        let (is_kept, mut has_gap) = (keep.is_some(), false);
+        if keep.is_some_and(Retention::keeps_older) && !since.is_empty() {
+            let reading = self.reading(caller.clone()).map_err(ReadError::Rejected)?;
+            let place = reading.view.resume_after(since);
+            let place = place.map_err(ReadError::Unavailable)?;
+            if place.start > start {
+                (start, has_gap) = (place.start, place.has_gap);
+            }
+        }
+        let last = last
+            .filter(|_| is_kept && since.is_empty())
+            .map(|last| last.min((1 << 53) - 1));
+        let numbers = [("last", last), ("start", start), ("stubs", stubs)].into_iter();
+        let numbers = numbers.filter_map(|(name, number)| Some(format!(r#""{name}":{}"#, number?)));
+        let notices =
+            (is_kept || start.is_some() || !since.is_empty()).then(|| r#""notices":"""#.to_owned());
+        Ok((Vec::from_iter(numbers.chain(notices)).join(","), has_gap))
+    }
+}
+
+impl Reading<'_> {
+    /// Loads the payloads of a page that the archive stores apart.
+    pub(crate) fn load(&self, page: &mut Page, stubs: Option<u64>) -> Result<(), Unavailable> {
+        let mut apart = Vec::from_iter(
+            page.messages
+                .iter_mut()
+                .filter(|message| message.lacks_payload(stubs)),
+        );
+        match &self.view.archive {
+            Some(archive) if !apart.is_empty() => archive.reader.load(&archive.channel, &mut apart),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Whether the archive is that of another server.
+    pub(crate) fn is_remote(&self) -> bool {
+        self.history.remote.is_some()
+    }
+
+    /// The file in which this server's archive has the payload of a message.
+    pub(crate) fn stored_file(&self, id: EntryId) -> Option<std::fs::File> {
+        let archive = self.view.archive.as_ref().filter(|_| !self.is_remote())?;
+        match archive.reader.open_payload(&archive.channel, id).ok()?? {
+            Payload::File(file) => Some(file),
+            Payload::Bytes(_) => None,
+        }
+    }
+
+    /// Deletes a message and its copies. Returns whether the deletion is stored.
+    pub(crate) fn delete(
+        &self,
+        record: &Record,
+        token: Option<String>,
+    ) -> Result<bool, DeleteRefusal> {
+        let (caller, message) = (self.caller.clone(), Box::new(record.clone()));
+        let answer = self.history.ask(|thread| {
+            let input = history::Input::Delete {
+                caller,
+                message,
+                token,
+            };
+            let Output::History(history::Output::Answer(result)) = thread.step(input.into())?
+            else {
+                return None;
+            };
+            Some(result.map(|()| thread.commit(None)))
+        });
+        let commit = answer.flatten().ok_or(STOPPING)??;
+        // After an error, the message itself is deleted, and clients drop a copy anyway (E4.1).
+        let copies = self
+            .view
+            .archived_copies(record)
+            .inspect_err(Unavailable::log)
+            .unwrap_or_default();
+        match copies.is_empty() {
+            true => Ok(self.is_stored(record.id(), commit)),
+            false => self.finish_deletion(record.id(), &copies),
+        }
+    }
+
+    /// Deletes the copies of a deleted message. Returns whether all deletions are stored.
+    pub(crate) fn finish_deletion(
+        &self,
+        id: EntryId,
+        copies: &[Position],
+    ) -> Result<bool, DeleteRefusal> {
+        let deletion =
+            |copy: &Position| Deletion::new(self.caller.channel.clone(), copy.id.into(), copy.ts);
+        let commit = self.history.erase(copies.iter().map(deletion).collect());
+        Ok(self.is_stored(id, commit.ok_or(STOPPING)?))
+    }
+
+    fn is_stored(&self, deleted: EntryId, commit: Commit) -> bool {
+        match (commit, &self.view.archive) {
+            (Some(commit), _) => self
+                .history
+                .machine
+                .receive(&commit, COMMIT_TIMEOUT)
+                .is_ok(),
+            // Without a history file, the archive is on another server, and only that server can store the deletion.
+            (None, Some(archive)) => self.becomes_gone(archive, deleted),
+            (None, None) => true,
+        }
+    }
+
+    fn becomes_gone(&self, archive: &ChannelReader<'_>, id: EntryId) -> bool {
+        let deadline = self.history.machine.now() + COMMIT_TIMEOUT;
+        loop {
+            match archive.find(id) {
+                Ok(Found::Gone { .. }) => return true,
+                Ok(Found::Message(_) | Found::Unknown) if self.history.machine.now() < deadline => {
+                    self.history.machine.sleep(POLL_INTERVAL)
+                }
+                Ok(Found::Message(_) | Found::Unknown) | Err(_) => return false,
+            }
+        }
+    }
+}
+
+const STOPPING: DeleteRefusal = DeleteRefusal::Rejected(Rejection::ShuttingDown);

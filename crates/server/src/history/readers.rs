@@ -1,0 +1,88 @@
+//! Reads archived messages: `local` from this server's file, and `remote` from an archive server.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs::File;
+
+use bytes::Bytes;
+use mles_sansio::EntryId;
+use mles_sansio::history::{Archived, Fetch, Fetched, Position, Progress};
+use mles_sansio::internal::{Found, Visitor};
+
+use crate::history::base::selection::{Candidate, Filter};
+use crate::history::base::unavailable::Unavailable;
+
+#[cfg(feature = "history")]
+pub(crate) mod fetches;
+pub(crate) mod flush;
+#[cfg(feature = "history")]
+mod local;
+pub(crate) mod remote;
+
+/// A payload that is stored apart from its message.
+#[derive(Debug)]
+pub(crate) enum Payload {
+    #[cfg_attr(
+        not(feature = "history"),
+        expect(dead_code, reason = "no local archive")
+    )]
+    File(File),
+    Bytes(Bytes),
+}
+
+/// Reads the history file, or the archive of another server.
+pub(crate) trait FileReader: fmt::Debug + Send + Sync {
+    /// Passes the archived messages before a position and from a time on to `visit`, newest first, until it
+    /// breaks. Large payloads are stubs. Returns the times of the channel's holes.
+    fn scan_back(
+        &self,
+        channel: &str,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
+    ) -> Result<Vec<u64>, Unavailable>;
+
+    fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable>;
+
+    /// Replaces stubs by their payloads, unless these have expired.
+    fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable>;
+
+    /// The payload of a stub, if it still exists.
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable>;
+
+    /// Answers a request for a client. `end` is the progress if no more messages follow.
+    fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable>;
+
+    /// Those of the ids that the archive has not reached: it has no such message, no later one, and no hole or deletion for it.
+    fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable>;
+
+    /// Passes at least those messages of the whole file to `visit` that match the filter.
+    fn select(
+        &self,
+        filter: &Filter,
+        visit: &mut dyn FnMut(Candidate<'_>),
+    ) -> Result<(), Unavailable>;
+
+    /// The number of deleted ids whose rows the writer still has to remove.
+    fn remaining_deleted(&self) -> Result<u64, Unavailable> {
+        Ok(0)
+    }
+
+    /// The number of messages of each channel in this server's own archive.
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        Ok(BTreeMap::new())
+    }
+
+    /// The latest date up to `now` in this server's own archive, or 0.
+    fn latest_date(&self, _now: u64) -> Result<u64, Unavailable> {
+        Ok(0)
+    }
+
+    /// False if the archive leaves out a payload of this length, because the disk is nearly full.
+    fn stores_payload_of(&self, length: usize) -> bool;
+
+    /// Whether a message of this length has lost its payload in its own commit, for example to the size limit.
+    fn has_dropped_payload(&self, _channel: &str, _: EntryId, _length: usize) -> bool {
+        false
+    }
+}

@@ -1,0 +1,89 @@
+//! Answers the queries of requests and commands from this server's file.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+
+use mles_sansio::EntryId;
+use mles_sansio::history::{Archived, Fetch, Fetched, Position, Progress, Rows, answer};
+use mles_sansio::internal::{Found, Queries, Visitor};
+
+use super::{FileReader, Payload};
+use crate::history::base::selection::{Candidate, Filter};
+use crate::history::base::unavailable::Unavailable;
+use crate::history::file::archive::figures;
+use crate::history::file::payloads::INLINE_MAX;
+use crate::history::file::pool::ReadPool;
+use crate::history::file::purge;
+use crate::history::file::select::select;
+use crate::history::file::tables::kept::latest_archived;
+
+impl FileReader for ReadPool {
+    fn scan_back(
+        &self,
+        channel: &str,
+        before: Position,
+        floor: u64,
+        visit: Visitor<'_>,
+    ) -> Result<Vec<u64>, Unavailable> {
+        self.channel(channel, |rows| rows.scan_back(before, floor, visit))
+    }
+
+    fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable> {
+        self.channel(channel, |rows| rows.find(id))
+    }
+
+    fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
+        self.channel(channel, |it| {
+            messages.iter_mut().try_for_each(|message| it.load(message))
+        })
+    }
+
+    fn open_payload(&self, channel: &str, id: EntryId) -> Result<Option<Payload>, Unavailable> {
+        self.channel(channel, |it| Ok(it.open_payload(id)?.map(Payload::File)))
+    }
+
+    fn fetch(&self, fetch: &Fetch, end: Progress) -> Result<Fetched, Unavailable> {
+        self.channel(&fetch.channel, |rows| answer(rows, fetch, end))
+    }
+
+    fn unseen(&self, channel: &str, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
+        self.channel(channel, |rows| rows.unseen(ids))
+    }
+
+    fn select(
+        &self,
+        filter: &Filter,
+        visit: &mut dyn FnMut(Candidate<'_>),
+    ) -> Result<(), Unavailable> {
+        self.read(false, |connection| {
+            select(connection, &self.folder, filter, visit)
+        })
+    }
+
+    fn remaining_deleted(&self) -> Result<u64, Unavailable> {
+        self.read(false, purge::remaining)
+    }
+
+    fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
+        self.read(false, figures::count_messages)
+    }
+
+    fn latest_date(&self, now: u64) -> Result<u64, Unavailable> {
+        self.read(false, |connection| latest_archived(connection, now as i64))
+    }
+
+    fn stores_payload_of(&self, length: usize) -> bool {
+        length <= INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
+    }
+
+    fn has_dropped_payload(&self, channel: &str, id: EntryId, length: usize) -> bool {
+        if length <= INLINE_MAX {
+            return false;
+        }
+        match self.read(false, |connection| self.rows(connection, channel)?.find(id)) {
+            Ok(Found::Message(message)) => message.stub.is_some_and(|stub| stub.is_expired),
+            Ok(_) => !self.stores_payload_of(length),
+            Err(_) => true, // The server can't promise anything.
+        }
+    }
+}

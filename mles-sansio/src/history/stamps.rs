@@ -33,7 +33,7 @@ pub(crate) struct Stamps {
     head: u64,
     /// The runs on this store, oldest first. The last one is this run. Empty unless the runtime stores stamps.
     runs: Vec<Run>,
-    /// The servers of the runs since the last fault, oldest first. The store accounts for all of their messages.
+    /// The servers of the runs since the last fault, oldest first.
     intact_runs: Vec<u64>,
     /// A reader below this stamp may lack messages of any channel.
     pub(crate) doubted: u64,

@@ -73,7 +73,9 @@ impl Node {
     #[must_use]
     pub fn stamps(&self) -> Option<String> {
         let stamps = &self.cx.stamps;
-        stamps.are_stored().then(|| stamps.state(&self.cx.channels))
+        stamps
+            .are_stored()
+            .then(|| stamps.state(&self.cx.channels, &self.cx.config))
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.

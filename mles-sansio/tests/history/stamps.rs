@@ -1,13 +1,13 @@
 //! Feeds and watchers resume by the order of arrival (spec: Z3.5, Z3.6, V6.6).
 
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Output, Retention, StoredStamps};
+use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
 use mles_sansio::{Record, Seed};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record};
 use super::store::ROOM;
-use crate::common::World;
+use crate::common::{START, World};
 
 fn start(limit: usize) -> Server {
     let mut server = Server::new(limit);
@@ -163,23 +163,35 @@ fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
 
 /// V2.3: the id can be that of an announcement, which no store keeps for long.
 #[test]
-fn an_id_of_an_earlier_run_is_no_gap_unless_that_run_has_crashed() {
+fn an_unknown_id_of_an_earlier_run_is_no_gap_if_the_store_accounts_for_that_run() {
     let first = start(9);
-    let earlier = first.world.node.uid();
-    for (origin, has_crashed, has_gap) in [
-        (earlier, false, false),
-        (earlier, true, true),
-        (A, false, true),
-    ] {
+    let run = first.world.node.uid();
+    let has_gap = |stored: StoredStamps, lost: Option<u64>| {
         let mut alone = config(9);
         alone.peering.key = None;
         let mut second = Server::disabled(alone.clone());
         second.world = World::seeded(alone, &Seed([8; 32]));
         second.step(enable(Retention::Off));
-        let mut stored = state(&first);
-        stored.is_outdated = has_crashed;
+        if let Some(seq) = lost {
+            second.step(Input::RestoreLoss(Loss::new(ROOM.into(), run, seq, START)));
+        }
         second.step(Input::RestoreStamps(stored.into()));
-        let answer = second.answer(json!({"since": id(origin, 1)}));
-        assert_eq!(answer["gap"] == true, has_gap, "{answer}");
-    }
+        second.answer(json!({"since": id(run, 2)}))["gap"] == true
+    };
+    assert!(!has_gap(state(&first), Some(1)));
+    assert!(
+        has_gap(state(&first), Some(3)),
+        "the client lacks a message"
+    );
+    assert!(
+        has_gap(state(&first), None),
+        "the store may have dropped a loss"
+    );
+    assert!(
+        has_gap(state(&start(0)), Some(1)),
+        "a run without a window stores no losses"
+    );
+    let mut crashed = state(&first);
+    crashed.is_outdated = true;
+    assert!(has_gap(crashed, Some(1)));
 }

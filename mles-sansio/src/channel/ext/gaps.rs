@@ -175,11 +175,17 @@ impl Comparison<'_> {
         let seen = channel.numbers_seen(self.own, id.server);
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
             || channel.history.losses.iter().any(|mark| mark.id() == id)
-            || self.remembers_losses && self.stamps.is_intact_run(id.server);
+            || self.accounts_for_run(id.server);
         let deletion = self.deletions.find(&channel.name, id);
         let is_deleted = deletion
             .is_some_and(|it| it.newest >= channel.archive.known_from || self.remembers_losses);
         (!is_seen && !is_deleted).then_some(id) // V2.3
+    }
+
+    /// Whether the channel has each message of an earlier run of this server, or its loss. A store drops old losses,
+    /// so the channel must still reach back to the client.
+    fn accounts_for_run(&self, server: u64) -> bool {
+        self.remembers_losses && self.stamps.is_intact_run(server) && self.left_at() > 0
     }
 
     /// The same, unless something shows that the client has missed nothing. The id is often that of

@@ -6,7 +6,7 @@ use alloc::string::String;
 use core::fmt::Write;
 
 use super::{Change, RUNS_MAX, Run, Stamps};
-use crate::api::{EntryId, NodeId};
+use crate::api::{Config, EntryId, NodeId};
 use crate::channel::channels::Channels;
 use crate::feed::Cursor;
 
@@ -23,13 +23,14 @@ pub struct StoredStamps {
 }
 
 impl Stamps {
-    pub(crate) fn state(&self, channels: &Channels) -> String {
+    pub(crate) fn state(&self, channels: &Channels, config: &Config) -> String {
         let mut state = String::new();
         _ = write!(state, "head {} {} \0", self.head, self.doubted);
         for Run { tag, first, last } in self.runs() {
             _ = write!(state, "run {first} {last} {tag}\0");
         }
-        if channels.forgotten.earlier.is_none() {
+        let has_stored_losses = config.history_limit > 0 && channels.forgotten.earlier.is_none();
+        if has_stored_losses {
             let excess = self.intact_runs.len().saturating_sub(RUNS_MAX);
             for server in &self.intact_runs[excess..] {
                 _ = write!(state, "intact 0 {server} \0");

@@ -1,7 +1,7 @@
 //! Promise 3: a notice needs a cause. A notice may be repeated, so only a reader's first one is judged.
 
-use super::{Gap, Ledger, Reader, Violation};
-use crate::plan::Kind;
+use super::{Gap, Ledger, Message, Reader, Violation};
+use crate::plan::{Action, Kind};
 
 impl Ledger<'_> {
     pub(super) fn check_notices(&self, reader: &Reader) -> Result<(), Violation> {
@@ -13,7 +13,7 @@ impl Ledger<'_> {
             || self.lacks_message(reader, gap)
             || self.depends_on_peer(reader, gap)
             || self.is_uncertain_place(reader, gap)
-            || self.is_beyond_window(reader);
+            || self.is_beyond_window(reader, gap);
         if has_cause {
             return Ok(());
         }
@@ -74,9 +74,11 @@ impl Ledger<'_> {
     }
 
     /// Whether a full window has dropped what its server needs to know.
-    fn is_beyond_window(&self, reader: &Reader) -> bool {
+    fn is_beyond_window(&self, reader: &Reader, gap: &Gap) -> bool {
         let may_forget_channel = self.setup.limits.history_bytes < 1 << 20;
-        may_forget_channel || self.may_evict(reader) && self.knows_only_newest_loss(reader)
+        may_forget_channel
+            || self.may_evict(reader)
+                && (self.knows_only_newest_loss(reader) || self.follows_forgotten_run(reader, gap))
     }
 
     /// Unless an archive has them, a server does not know whether messages preceded an evicted one.
@@ -84,5 +86,25 @@ impl Ledger<'_> {
         let limit = self.setup.limits.channel_bytes;
         self.setup.servers[reader.setup.server].keep[reader.setup.channel] == "latest"
             && limit < self.bytes as u64
+    }
+
+    /// A member resumes with an announcement of an earlier run that has left no message on the channel (V2.3).
+    fn follows_forgotten_run(&self, reader: &Reader, gap: &Gap) -> bool {
+        let is_left = |it: &&Message| it.channel == reader.setup.channel && !it.may_be_deleted();
+        let mut left = self
+            .messages
+            .iter()
+            .filter(is_left)
+            .flat_map(|it| &it.copies);
+        let mut copies = self
+            .messages
+            .iter()
+            .filter(|it| it.channel == reader.setup.channel)
+            .flat_map(|it| &it.copies);
+        let mut earlier = self.steps.iter().filter(|step| step.at < gap.at);
+        earlier.any(|step| step.action == Action::Restart && step.target == reader.setup.server)
+            && gap.after.is_some_and(|id| {
+                copies.all(|copy| copy.id != id) && left.all(|copy| copy.id.origin != id.origin)
+            })
     }
 }

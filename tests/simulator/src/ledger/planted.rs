@@ -101,6 +101,7 @@ impl Ledger<'_> {
                 reader.gaps.push(Gap {
                     at: delivery.at,
                     place,
+                    after: None,
                 });
                 is_calm
                     && reader.gaps.len() == 1

@@ -45,6 +45,8 @@ pub(super) struct Gap {
     pub(super) at: Time,
     /// The number of deliveries before the notice.
     pub(super) place: usize,
+    /// The first id of a member's `since`.
+    pub(super) after: Option<Id>,
 }
 
 impl Reader {
@@ -189,11 +191,12 @@ impl Ledger<'_> {
         self.readers[reader].stubs.push(id);
     }
 
-    pub(crate) fn report_gap(&mut self, reader: usize, at: Time) {
+    pub(crate) fn report_gap(&mut self, reader: usize, at: Time, after: Option<Id>) {
         let reader = &mut self.readers[reader];
         reader.gaps.push(Gap {
             at,
             place: reader.deliveries.len(),
+            after,
         });
     }
 }

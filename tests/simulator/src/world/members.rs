@@ -211,7 +211,8 @@ impl World<'_> {
                     .advance(&advance);
             }
             ClientOutput::Notice(ClientNotice::Resumed { gap_possible: true }) => {
-                self.ledger.report_gap(member.reader, now)
+                let after = member.state_file.as_ref().and_then(first_id);
+                self.ledger.report_gap(member.reader, now, after)
             }
             ClientOutput::Notice(ClientNotice::CaughtUp { .. }) => {
                 self.ledger.catch_up(member.reader, now)
@@ -294,4 +295,10 @@ impl World<'_> {
         };
         self.step_client(index, input);
     }
+}
+
+/// The id of the entry that a member has received last.
+fn first_id(position: &Position) -> Option<Id> {
+    let fields: serde_json::Value = serde_json::from_str(&position.to_string()).ok()?;
+    Id::parse(fields["since"].as_str()?.split(' ').next()?)
 }

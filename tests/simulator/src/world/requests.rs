@@ -105,7 +105,7 @@ impl World<'_> {
             let (record, id) = (&message.record, message.record.id());
             self.count(Rare::PayloadHasExpired, message.stub.is_some());
             if message.follows_hole {
-                self.ledger.report_gap(reader, now);
+                self.ledger.report_gap(reader, now, None);
             }
             if message.stub.is_some() {
                 self.ledger

@@ -100,7 +100,7 @@ impl World<'_> {
             &frame.payload[end + 1..],
         );
         if envelope["gap"] == true {
-            self.ledger.report_gap(watcher.reader, now);
+            self.ledger.report_gap(watcher.reader, now, None);
         }
         if envelope["feed"] == true {
             watcher.confirmed = text("cursor");

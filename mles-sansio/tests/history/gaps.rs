@@ -243,3 +243,41 @@ fn a_message_that_is_evicted_during_the_wait_is_no_gap() {
         }
     }
 }
+
+/// V6.1: no later message exists that could show the hole.
+#[test]
+fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
+    use mles_sansio::history::{Loss, Position};
+    use mles_sansio::internal::{Coverage, PageRequest, View};
+    use mles_sansio::publish::Caller;
+
+    let mut server = Server::kept(9);
+    let posted = server.post("m1 m2");
+    let missed = &posted[1];
+    server
+        .store
+        .records
+        .retain(|record| record.id() != missed.id());
+    server
+        .store
+        .holes
+        .push(Loss::new(ROOM.into(), missed.origin, missed.seq, missed.ts));
+    let window = server
+        .world
+        .node
+        .window(server.world.now, &Caller::new(ROOM.into()));
+    let view = View {
+        window: window.unwrap(),
+        archive: Some(server.store.rows()),
+        coverage: Coverage::Complete,
+    };
+    let request = PageRequest {
+        before: Position::END,
+        last: 9,
+        stubs: None,
+        search: None,
+    };
+    let page = view.page(request).unwrap();
+    let ids = Vec::from_iter(page.messages.iter().map(|message| message.record.id()));
+    assert_eq!(ids, [posted[0].id(), missed.id()]);
+}

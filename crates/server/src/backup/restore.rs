@@ -310,7 +310,9 @@ impl Restore<'_> {
                 && let Err(trouble) = used.read(&file, &deletions)
             {
                 report.warnings.push(format!(
-"resuming clients may miss revived messages, because '{}' is not fully readable: {trouble}", file.display()));
+                    "resuming clients may miss revived messages, because '{}' is not fully readable: {trouble}",
+                    file.display()
+                ));
             }
         }
         let revived = self

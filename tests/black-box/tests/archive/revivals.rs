@@ -39,7 +39,7 @@ fn erased_messages_return_on_both_servers(binary: &Binary) {
     let mut replica = follow(&main);
 
     // The second restore repeats the first. The third revives messages that were revived before.
-    for erases in [true, false, true] {
+    for erases in [true, false, true, false] {
         let former = column(&contents(&main), "id");
         let cursor = column(&lines(&main, ADMIN, "family,garden/feed?last=1"), "cursor")
             .pop()

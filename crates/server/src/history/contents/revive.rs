@@ -1,7 +1,7 @@
 //! Gives new ids to the messages of a backup that were deleted after it was made.
 //!
 //! A deleted id stays deleted, on peers and in clients (V9.7). A revived message keeps its number and its time, and
-//! moves to an origin that is derived from its own. It therefore gets the same id in a repeated restore.
+//! moves to an origin that is derived from its own. A repeated restore keeps the ids that the server still has.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::{self, File};

@@ -1,7 +1,9 @@
 //! Losses, and who is told of them (spec: V2).
 
 use mles_sansio::NodeId;
-use mles_sansio::history::{Deletion, IdRange, Input, Loss, Retention};
+use mles_sansio::history::{Deletion, IdRange, Input, Loss, Position, Retention};
+use mles_sansio::internal::{Coverage, PageRequest, View};
+use mles_sansio::publish::Caller;
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, Server, config, erase, id, record};
@@ -247,10 +249,6 @@ fn a_message_that_is_evicted_during_the_wait_is_no_gap() {
 /// V6.1: no later message exists that could show the hole.
 #[test]
 fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
-    use mles_sansio::history::{Loss, Position};
-    use mles_sansio::internal::{Coverage, PageRequest, View};
-    use mles_sansio::publish::Caller;
-
     let mut server = Server::kept(9);
     let posted = server.post("m1 m2");
     let missed = &posted[1];

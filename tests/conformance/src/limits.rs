@@ -115,7 +115,7 @@ impl Limits {
             "ping-interval" => self.ping_interval = time()?,
             "probe-timeout" => self.probe_timeout = time()?,
             "max-sessions" => self.max_sessions = Some(count()?),
-            "filelimit" => self.filelimit = Some(count()?),
+            "filelimit" | "max-pending-connections" => self.filelimit = Some(count()?),
             "per-ip-limit" => self.per_ip_limit = Some(count()?).filter(|limit| *limit > 0),
             "rate-limit" => self.rate_limit = Some(count()?).filter(|limit| *limit > 0),
             "send-rate" => {

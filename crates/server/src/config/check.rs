@@ -109,11 +109,13 @@ impl Check {
         match self.origin(key) {
             DEFAULT => format!("{key} ({DEFAULT})"),
             origin if origin.starts_with("--") || origin.starts_with("MLES_") => origin.to_owned(),
-            origin => format!(
-                "{origin}: {}",
-                self.spellings.get(key).copied().unwrap_or(key)
-            ),
+            origin => format!("{origin}: {}", self.spelling(key)),
         }
+    }
+
+    /// The key of a setting, or its former key if the user has written that.
+    pub(crate) fn spelling<'k>(&self, key: &'k str) -> &'k str {
+        self.spellings.get(key).copied().unwrap_or(key)
     }
 
     /// Reports a mistake in this setting.

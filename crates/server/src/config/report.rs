@@ -216,8 +216,7 @@ fn table(check: &Check) -> String {
         rows.push([setting.key, value, check.origin(setting.key)].map(one_line));
         // Scripts look for the row of a former key.
         if let Some(former_key) = setting.former_key {
-            let origin = format!("former name of {}", setting.key);
-            rows.push([former_key, value, &origin].map(one_line));
+            rows.push([former_key, value, check.origin(setting.key)].map(one_line));
         }
         // A secret follows the setting for its file.
         if let Some(secret) = SECRETS.iter().find(|secret| secret.file == setting.key) {

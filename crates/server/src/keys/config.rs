@@ -53,7 +53,7 @@ impl Check {
         let (variable, what) = (secret.variable, secret.what);
         let (source, origin) = match (env(variable), self.file(secret.file)) {
             (None, None) => return KeySource::None,
-            (None, Some(file)) => (Ok(KeySource::File(file)), secret.file),
+            (None, Some(file)) => (Ok(KeySource::File(file)), self.spelling(secret.file)),
             (Some(_), Some(file)) => {
                 let both = format!("{variable} and {} are both given", file.name);
                 (Err(both + ": keep one of them"), variable)

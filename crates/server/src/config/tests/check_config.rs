@@ -192,9 +192,9 @@ fn names_of_files_in_the_file() {
     let expected = format!("{}, {} ({path}:1)", at("sub/c.pem"), at("d.pem"));
     assert_eq!(row(&exit, "tls-cert"), expected);
     assert_eq!(row(&exit, "tls-key"), format!("/k.pem, /l.pem ({path}:2)"));
-    assert_eq!(row(&exit, "key-file"), "f (former name of shared-key-file)");
+    assert_eq!(row(&exit, "key-file"), "f (MLES_KEY_FILE)");
     assert_eq!(row(&exit, "shared-key-file"), "f (MLES_KEY_FILE)");
-    assert_eq!(row(&exit, "key"), "set (shared-key-file)");
+    assert_eq!(row(&exit, "key"), "set (key-file)");
 }
 
 /// Each says where the setting was written. A port in use is no mistake; and where there is one in the settings,

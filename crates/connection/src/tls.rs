@@ -189,6 +189,11 @@ impl ServerTls {
         let length = bytes.len();
         let mut done = 0;
         loop {
+            let limit = if self.connection.is_handshaking() {
+                INCOMPLETE_MAX
+            } else {
+                INCOMPLETE_IN_SESSION_MAX
+            };
             let status = self.connection.process_tls_records(&mut bytes[done..]);
             done += status.discard;
             match status.state {
@@ -205,7 +210,7 @@ impl ServerTls {
                 }
                 Ok(ConnectionState::TransmitTlsData(sent)) => sent.done(),
                 Ok(ConnectionState::PeerClosed) => self.has_ended = true,
-                Ok(_) if length - done > INCOMPLETE_MAX => {
+                Ok(_) if length - done > limit => {
                     return Err(invalid(InvalidMessage::HandshakePayloadTooLarge.into()));
                 }
                 Ok(_) => return Ok(done),
@@ -337,6 +342,9 @@ const FILL_MIN: usize = 2048;
 /// Limit for the records of an incomplete handshake message. rustls limits only their content, and tiny records are mostly
 /// headers.
 const INCOMPLETE_MAX: usize = 64 * 1024;
+
+/// The same after the handshake, when a connection has less memory. The largest record fits.
+const INCOMPLETE_IN_SESSION_MAX: usize = 20 * 1024;
 
 /// Bytes that a single read receives without data for its caller. Whoever sends empty records fast enough would never let
 /// it return otherwise. A record has 16 KiB at most.

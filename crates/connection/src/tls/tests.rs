@@ -332,6 +332,21 @@ fn a_hello_in_tiny_records_has_limited_memory() {
     assert_eq!(error.kind(), ErrorKind::InvalidData);
 }
 
+#[test]
+fn an_unfinished_handshake_message_fits_the_memory_of_a_session() {
+    let (client, _wire, mut server) = open_with_keys();
+    let (secrets, _keys) = client.dangerous_into_kernel_connection().unwrap();
+    let (number, secret) = secrets.tx;
+    let mut part = vec![24, 0, 0xea, 0x60];
+    part.resize(16_000, 0);
+    server
+        .receive(&mut record(&secret, number, HANDSHAKE, &part))
+        .unwrap();
+    server
+        .receive(&mut record(&secret, number + 1, HANDSHAKE, &part))
+        .unwrap_err();
+}
+
 const HANDSHAKE: u8 = 22;
 const APPLICATION_DATA: u8 = 23;
 

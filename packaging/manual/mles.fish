@@ -167,7 +167,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l insecure -d 'Accept an
 complete -c mles -n "__fish_mles_using_subcommand sub" -l retry -d 'Keep trying if the first connection attempt fails'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l history -d 'Print the history and exit'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l raw -d 'Print the bytes of the messages without separators'
-complete -c mles -n "__fish_mles_using_subcommand sub" -l json -d 'Print one JSON object per line. The fields are kind ("text", "binary" or "joined"), payload or base64, replay (true for the history), uid (the member\'s name), time and id.'
+complete -c mles -n "__fish_mles_using_subcommand sub" -l json -d 'Print one JSON object per line. The fields are kind ("text", "binary" or "joined"), payload or base64, replay (true for the history), uid (the sender), time, id and sent.'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l names -d 'With --json: move the sender\'s name from the payload ("alice: hello") to "name"'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the history. If the server does not mark the end of the history, mles sub treats the first short pause as the end.'
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'

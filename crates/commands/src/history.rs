@@ -7,10 +7,11 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use mles_connection::internal::{Layout, Line};
-use mles_sansio::Entry;
+use mles_sansio::Record;
+use mles_sansio::header::announces;
 use mles_server::config::{HistoryCommand, HistoryTask};
-use mles_server::history::contents::{ChannelSummary, channels, export};
-use mles_server::internal::{HistoryRequest, back_up, check, forget};
+use mles_server::history::contents::{ChannelSummary, channels};
+use mles_server::internal::{HistoryRequest, back_up, check, export, forget};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::channel_names::spell;
@@ -38,8 +39,8 @@ pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
                 return crate::history_files::run(file, channel, folder);
             }
             let mut print = || {
-                export(file, channel, |entry| {
-                    written = stdout.write_all(line(channel, entry).as_bytes());
+                export(file, channel, |record| {
+                    written = stdout.write_all(line(channel, record).as_bytes());
                     written.is_ok()
                 })
             };
@@ -152,9 +153,38 @@ fn table(channels: &[ChannelSummary]) -> String {
     text
 }
 
-/// An entry as a line of JSON.
-fn line(channel: &str, entry: &Entry) -> String {
-    let mut line = Line::of_entry(Layout::Export, entry);
+/// A message as a line of JSON.
+fn line(channel: &str, record: &Record) -> String {
+    let mut line = Line::of_record(Layout::Export, record);
     line.channel = Some(channel);
-    line.compose(&entry.frame.payload)
+    // The `sent` of a join identifies a device for notifications, not a message.
+    if announces(&record.frame, &record.uid, channel) {
+        line.sent = None;
+    }
+    line.compose(&record.frame.payload)
+}
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::header::announcement;
+    use mles_sansio::{Entry, Frame, NodeId, Sent};
+
+    use super::*;
+
+    #[test]
+    fn an_export_omits_the_device_tag_of_a_join() {
+        let has_sent = |frame| {
+            let entry = Entry {
+                origin: NodeId(1),
+                seq: 1,
+                ts: 1,
+                uid: "ann".into(),
+                frame,
+            };
+            let sent = Sent::parse("00000000000000ab.3");
+            line("c", &Record { entry, sent }).contains("sent")
+        };
+        assert!(has_sent(Frame::text("hi")));
+        assert!(!has_sent(announcement("ann", "c")));
+    }
 }

@@ -15,6 +15,7 @@ pub use crate::history::base::progress::{OnProgress, Progress};
 pub use crate::history::contents::{
     backup::back_up,
     check::{Checked, check},
+    export::export,
     forget::forget,
 };
 #[cfg(feature = "history")]

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use mles_sansio::envelope::{Envelope, Seal};
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::Stub;
-use mles_sansio::{Entry, EntryId, Kind, Sent};
+use mles_sansio::{EntryId, Kind, Record, Sent};
 
 use super::{escape, time, write_stub};
 
@@ -119,12 +119,13 @@ impl<'a> Line<'a> {
 
     /// The line of a stored message.
     #[must_use]
-    pub fn of_entry(layout: Layout, entry: &'a Entry) -> Self {
+    pub fn of_record(layout: Layout, record: &'a Record) -> Self {
         Self {
-            id: Some(entry.id()),
-            ts: Some(entry.ts),
-            uid: Some(&entry.uid),
-            ..Self::new(layout, Content::Payload(entry.frame.kind))
+            id: Some(record.id()),
+            ts: Some(record.ts),
+            uid: Some(&record.uid),
+            sent: record.sent,
+            ..Self::new(layout, Content::Payload(record.frame.kind))
         }
     }
 
@@ -138,11 +139,11 @@ impl<'a> Line<'a> {
                 &[Replay, Gap],
             ),
             (Layout::Sub, Content::Join) => (&[Kind, Uid], &[Replay, Time, Id]),
-            (Layout::Sub, _) => (&[Kind, Name], &[Replay, Uid, Time, Id]),
+            (Layout::Sub, _) => (&[Kind, Name], &[Replay, Uid, Time, Id, Sent]),
             (Layout::Export, Content::Payload(self::Kind::Binary)) => {
-                (&[], &[Channel, Id, Kind, Time, Uid])
+                (&[], &[Channel, Id, Kind, Time, Uid, Sent])
             }
-            (Layout::Export, _) => (&[Channel, Id, Kind], &[Time, Uid]),
+            (Layout::Export, _) => (&[Channel, Id, Kind], &[Time, Uid, Sent]),
         }
     }
 

@@ -59,7 +59,7 @@ pub(super) struct Sub {
     raw: bool,
 
     /// Print one JSON object per line. The fields are kind ("text", "binary" or "joined"),
-    /// payload or base64, replay (true for the history), uid (the member's name), time and id.
+    /// payload or base64, replay (true for the history), uid (the sender), time, id and sent.
     #[arg(long, group = "format", verbatim_doc_comment)]
     json: bool,
 

@@ -2,7 +2,9 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 
-use black_box::{Binary, Certificate, Message, Server, Signal, Site, Tool, grant_session, header};
+use black_box::{
+    Binary, Certificate, Message, Server, Signal, Site, TempDir, Tool, grant_session, header,
+};
 use serde_json::{Value, json};
 use tungstenite::WebSocket;
 use tungstenite::protocol::Role;
@@ -17,6 +19,7 @@ black_box::shared! {
 }
 
 black_box::once! {
+    an_export_has_the_same_sent_as_sub,
     nobody_reads,
     others_in_the_place_of_the_server,
     talk_in_a_pipe,
@@ -53,6 +56,9 @@ fn binary_and_json(client: &Binary) {
         let is_right = values.is_sorted_by(|a, b| a < b) && values[0].starts_with(start);
         assert!(is_right, "{values:?}");
     }
+    // E3.3: `pub` numbers its messages, and alice does not.
+    let sent = got[4].as_object_mut().unwrap().remove("sent").unwrap();
+    assert!(sent.as_str().unwrap().ends_with(".1"), "{sent}");
     let expected = [
         json!({"kind": "joined", "uid": "alice", "replay": true}),
         json!({"kind": "text", "uid": "alice", "payload": "a \"text\"\n\u{e9}", "replay": true}),
@@ -63,6 +69,28 @@ fn binary_and_json(client: &Binary) {
     assert_eq!(got, expected);
     let raw = sub("--raw").join("\n");
     assert_eq!(raw, "a \"text\"\n\u{e9}\0\u{fffd}\n\u{fffd}\u{fffd}");
+}
+
+/// E3.3, with and without an archive.
+fn an_export_has_the_same_sent_as_sub(client: &Binary) {
+    let sent = |mut tool: Tool| -> Vec<String> {
+        let lines = tool.wait().stdout.into_iter();
+        let objects = lines.map(|line| serde_json::from_str::<Value>(&line).unwrap());
+        objects
+            .filter_map(|object| object["sent"].as_str().map(str::to_owned))
+            .collect()
+    };
+    for options in ["", "--keep forever"] {
+        let home = TempDir::new();
+        let file = home.path().join("history.db").display().to_string();
+        let server = Server::start(client, &format!("--history-file {file} {options}"));
+        publish(client, &server.url(), "--lines", lines(1..=2)).assert_code(0);
+        let received = sent(start(client, "sub", &server.url(), "--history --json"));
+        assert_eq!(received.len(), 2);
+        server.stop().assert_code(0);
+        let export = Tool::start(client, &["history", &file, "--export", "c"], &[]);
+        assert_eq!(sent(export), received);
+    }
 }
 
 fn counts_and_signals(client: &Binary) {

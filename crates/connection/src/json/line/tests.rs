@@ -34,10 +34,22 @@ fn each_layout_keeps_its_released_order() {
             text,
             "channel id time uid kind sent payload replay gap",
         ),
-        (Layout::Sub, text, "kind name payload replay uid time id"),
+        (
+            Layout::Sub,
+            text,
+            "kind name payload replay uid time id sent",
+        ),
         (Layout::Sub, Content::Join, "kind uid replay time id"),
-        (Layout::Export, text, "channel id kind payload time uid"),
-        (Layout::Export, binary, "base64 channel id kind time uid"),
+        (
+            Layout::Export,
+            text,
+            "channel id kind payload time uid sent",
+        ),
+        (
+            Layout::Export,
+            binary,
+            "base64 channel id kind time uid sent",
+        ),
     ] {
         let line = Line {
             channel: Some("c"),

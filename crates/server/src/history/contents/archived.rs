@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use mles_sansio::history::{Archived, Position, Rows, Scan};
 use mles_sansio::internal::{Found, Queries};
-use mles_sansio::{Entry, EntryId, NodeId};
+use mles_sansio::{EntryId, NodeId, Record};
 use rusqlite::Connection;
 
 use crate::history::base::location::folder_of;
@@ -156,8 +156,8 @@ impl<'a> Export<'a> {
     /// Shows the messages before an entry of the window, or all that are left. Returns false if `show` does.
     pub(super) fn show_before(
         &mut self,
-        entry: Option<&Entry>,
-        show: &mut impl FnMut(&Entry) -> bool,
+        entry: Option<&Record>,
+        show: &mut impl FnMut(&Record) -> bool,
     ) -> Result<bool, Trouble> {
         let Some(name) = self.channel else {
             return Ok(true);

@@ -136,8 +136,7 @@ const PART: usize = 3 << 10;
 fn write_line(message: &Archived, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
     let frame = &message.record.frame;
     let mut flush = |buffer: &mut String| out.write_str(buffer.drain(..).as_str());
-    let mut line = Line::of_entry(Layout::Http, &message.record);
-    line.sent = message.record.sent;
+    let mut line = Line::of_record(Layout::Http, &message.record);
     line.is_replay = true;
     line.follows_gap = message.follows_hole;
     let mut rest = &frame.payload[..];

@@ -1,0 +1,70 @@
+//! Reads all messages of a channel, from the window's table and the archive.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use mles_sansio::{Record, Sent};
+use rusqlite::OptionalExtension;
+
+use super::archived;
+use super::source::{check_log, find, open, with_path};
+use crate::history::file::purge;
+use crate::history::file::tables::window::{entry, has_column};
+
+/// Passes the messages of a channel to `show`, in their order, until it returns false.
+///
+/// # Errors
+/// The file can't be read, or does not have the channel.
+pub fn export(
+    path: &Path,
+    channel: &str,
+    mut show: impl FnMut(&Record) -> bool,
+) -> Result<(), String> {
+    with_path(path, || check_log(path))?;
+    let connection = with_path(path, || open(path))?;
+    let id = find(&connection, path, channel)?;
+    with_path(path, || {
+        let deleted = purge::ranges(&connection, channel)?;
+        // After a wrong clock, the window's table and the archive can have different dates for a message.
+        let in_window = archived::window_ids(&connection, channel)?;
+        let mut shown = HashSet::new();
+        let mut show = |entry: &Record| {
+            let is_repeated = in_window.contains(&entry.id()) && !shown.insert(entry.id());
+            match is_repeated || deleted.iter().any(|range| range.contains(entry.id())) {
+                true => true,
+                false => show(entry),
+            }
+        };
+        // A peer can supply a message again after the window has forgotten it.
+        let ids = "SELECT min(id) FROM entry WHERE channel = ? GROUP BY origin, seq ORDER BY ts, origin, seq";
+        let mut select = connection.prepare(ids)?;
+        let ids = select.query_map([id], |row| row.get(0))?;
+        let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;
+        let sent = if has_column(&connection, "sent")? {
+            "sent"
+        } else {
+            "NULL"
+        };
+        let entries = format!(
+            "SELECT channel, origin, seq, ts, uid, payload, {sent} FROM entry WHERE id = ?"
+        );
+        let mut select = connection.prepare(&entries)?;
+        let mut uids = HashSet::new();
+        let mut older = archived::Export::new(&connection, path, channel)?;
+        for id in ids {
+            // It may have been deleted. Nothing is being read while it is shown: a pager may wait for hours, and the
+            // write-ahead log of the server would grow.
+            let found = select.query_row([id], |row| {
+                let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
+                Ok(entry(row, &mut uids).map(|entry| Record { entry, sent }))
+            });
+            if let Some(entry) = found.optional()?.flatten()
+                && !(older.show_before(Some(&entry), &mut show)? && show(&entry))
+            {
+                return Ok(());
+            }
+        }
+        older.show_before(None, &mut show)?;
+        older.finish()
+    })
+}

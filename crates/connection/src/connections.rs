@@ -14,6 +14,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use mles_sansio::access::Decision;
+use mles_sansio::internal::refusal_without_rules;
 use mles_sansio::{
     CloseReason, Closing, ConnId, Ending, Event, Output, Role, Source, control, history,
 };
@@ -258,16 +259,22 @@ impl<S: Socket> Connections<S> {
             Output::Control(control::Output::Pace(conn, pace)) => {
                 self.change(conn, |inbound| inbound.set_pace(pace));
             }
-            Output::Close { conn, why } => {
-                self.note_close(conn, why);
-                self.pass_to_outbound(output);
+            Output::Close { conn, why } => self.close(conn, why, why.reason()), // A4.4
+            Output::Send { .. } | Output::Broadcast { .. } | _ => {
+                let follow_up = self.outbound.execute_output(output);
+                self.follow_up(follow_up);
             }
-            Output::Send { .. } | Output::Broadcast { .. } | _ => self.pass_to_outbound(output),
         }
     }
 
-    fn pass_to_outbound(&mut self, output: Output) {
-        match self.outbound.execute_output(output) {
+    fn close(&mut self, conn: ConnId, why: CloseReason, text: &'static str) {
+        self.note_close(conn, why);
+        let follow_up = self.outbound.close(conn, why.code(), text);
+        self.follow_up(follow_up);
+    }
+
+    fn follow_up(&mut self, follow_up: FollowUp) {
+        match follow_up {
             FollowUp::Nothing => {}
             FollowUp::Report(event) => self.report(event),
             FollowUp::Deliver => self.deliver(),
@@ -319,19 +326,26 @@ impl<S: Socket> Connections<S> {
     }
 
     fn log_decision(&mut self, decision: &Decision) {
-        if let Some(session) = self.session(decision.conn)
-            && let Some(client) = session.client
-        {
-            refusals::log_decision(client, decision);
+        if let Some(session) = self.session(decision.conn) {
+            session.denial = decision.denial;
+            if let Some(client) = session.client {
+                refusals::log_decision(client, decision);
+            }
         }
     }
 
-    /// A denial is not logged here, because its decision has been logged.
+    /// Logs the reason, unless a decision has logged it. A node without rules denies access without a decision.
     fn note_close(&mut self, conn: ConnId, why: CloseReason) {
-        if let Some(session) = self.session(conn)
-            && !matches!(why, CloseReason::Denied(_))
-        {
-            session.is_shutting_down = why.closing() == Closing::Restarting;
+        let Some(session) = self.session(conn) else {
+            return;
+        };
+        session.is_shutting_down = why.closing() == Closing::Restarting;
+        if session.denial.is_some() {
+            return;
+        }
+        if let CloseReason::Denied(denial) = why {
+            self.log_decision(&refusal_without_rules(conn, denial));
+        } else {
             refusals::log_close(conn, session.client, why.closing());
         }
     }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::websocket::ControlPayload;
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
-use mles_sansio::{CloseReason, Closing, ConnId, Event, GroupId, Output};
+use mles_sansio::{Closing, ConnId, Event, GroupId, Output};
 
 use crate::groups::{BroadcastOutcome, Eviction, Flushed, Groups};
 
@@ -188,17 +188,16 @@ impl Outbound {
                 self.groups.discard(conn);
                 self.pending_sessions.push(conn);
             }
-            Output::Close { conn, why } => return self.close(conn, why),
+            Output::Close { conn, why } => return self.close(conn, why.code(), why.reason()),
             Output::Store { .. } | Output::Dial { .. } | Output::Notice(_) | _ => {}
         }
         FollowUp::Nothing
     }
 
-    fn close(&mut self, conn: ConnId, why: CloseReason) -> FollowUp {
-        self.groups
-            .close_with_reason(conn, why.code(), why.reason()); // A4.4
+    pub(crate) fn close(&mut self, conn: ConnId, code: u16, text: &'static str) -> FollowUp {
+        self.groups.close_with_reason(conn, code, text);
         self.pending_sessions.push(conn);
-        let linger = match why.code() == Closing::Restarting.code() {
+        let linger = match code == Closing::Restarting.code() {
             true => self.stop_timeout,
             false => LINGER,
         };

@@ -17,7 +17,7 @@ pub(crate) struct Session<S> {
     pub(crate) conn: ConnId,
     /// The address of the client; `None` if this server dialed.
     pub(crate) client: Option<Source>,
-    /// Why the rules close it. Only the released `Action::Close` needs this, because it cannot contain a denial.
+    /// The denial that has been logged. The released `Action::Close` takes its text from it.
     pub(crate) denial: Option<Denial>,
     /// It is being closed because the server shuts down.
     pub(crate) is_shutting_down: bool,

@@ -1,7 +1,7 @@
 //! Older forms of [`Connections::execute_output`]. Our own servers do not use them.
 
-use mles_sansio::access::Decision;
-use mles_sansio::{Action, CloseReason, Output, control, history};
+use mles_sansio::access::{Decision, Denial};
+use mles_sansio::{Action, Output, control, history};
 
 use super::Connections;
 use crate::instruction::Instruction;
@@ -39,16 +39,11 @@ impl<S: Socket> Connections<S> {
     /// Executes an action that concerns sessions, or takes note of a decision.
     pub fn execute(&mut self, command: impl Into<Command>) {
         match command.into() {
-            Command::Decision(decision) => {
-                if let Some(session) = self.session(decision.conn) {
-                    session.denial = decision.denial;
-                }
-                self.execute_output(Output::Decision(decision));
-            }
+            Command::Decision(decision) => self.log_decision(&decision),
             Command::Action(Action::Close { conn, why }) => {
                 let denial = self.session(conn).and_then(|session| session.denial);
-                let why = denial.map_or(why.into(), CloseReason::Denied); // A4.4
-                self.execute_output(Output::Close { conn, why });
+                let text = denial.map_or(why.reason(), Denial::reason); // A4.4
+                self.close(conn, why.into(), text);
             }
             Command::Action(action) => {
                 if let Some(output) = output_for_sessions(action) {

@@ -9,15 +9,18 @@ use crate::instruction::Instruction;
 
 /// A4.4
 #[test]
-fn a_close_takes_its_reason_from_the_decision_before_it() {
+fn a_close_takes_only_its_text_from_the_decision_before_it() {
     let mut thread = Thread::new();
     let (conn, mut client) = thread.member();
     let decision = refusal_without_rules(conn, Denial::Expired);
-    let why = CloseReason::Denied(Denial::Expired).closing();
+    let why = Closing::Restarting;
     thread.connections.apply(Command::Decision(decision));
     thread.connections.apply(Action::Close { conn, why });
+    assert!(thread.connections.session(conn).unwrap().is_shutting_down);
     thread.connections.deliver();
-    assert_eq!(&client.receive()[4..], Denial::Expired.reason().as_bytes());
+    let close = client.receive();
+    assert_eq!(close[2..4], why.code().to_be_bytes());
+    assert_eq!(&close[4..], Denial::Expired.reason().as_bytes());
 }
 
 #[test]

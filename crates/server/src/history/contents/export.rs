@@ -3,13 +3,13 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use mles_sansio::{Record, Sent};
+use mles_sansio::Record;
 use rusqlite::OptionalExtension;
 
 use super::archived;
 use super::source::{check_log, find, open, with_path};
 use crate::history::file::purge;
-use crate::history::file::tables::window::{entry, has_column};
+use crate::history::file::tables::window::{record, sent_column};
 
 /// Passes the messages of a channel to `show`, in their order, until it returns false.
 ///
@@ -40,11 +40,7 @@ pub fn export(
         let mut select = connection.prepare(ids)?;
         let ids = select.query_map([id], |row| row.get(0))?;
         let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;
-        let sent = if has_column(&connection, "sent")? {
-            "sent"
-        } else {
-            "NULL"
-        };
+        let sent = sent_column(&connection)?;
         let entries = format!(
             "SELECT channel, origin, seq, ts, uid, payload, {sent} FROM entry WHERE id = ?"
         );
@@ -54,10 +50,7 @@ pub fn export(
         for id in ids {
             // It may have been deleted. Nothing is being read while it is shown: a pager may wait for hours, and the
             // write-ahead log of the server would grow.
-            let found = select.query_row([id], |row| {
-                let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
-                Ok(entry(row, &mut uids).map(|entry| Record { entry, sent }))
-            });
+            let found = select.query_row([id], |row| Ok(record(row, &mut uids)));
             if let Some(entry) = found.optional()?.flatten()
                 && !(older.show_before(Some(&entry), &mut show)? && show(&entry))
             {

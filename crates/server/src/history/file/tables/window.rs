@@ -30,6 +30,12 @@ pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Tr
     Ok(connection.prepare_cached(select)?.exists([name])?)
 }
 
+/// The expression that selects `sent`, even in a file without that column.
+pub(crate) fn sent_column(connection: &Connection) -> Result<&'static str, Trouble> {
+    let exists = has_column(connection, "sent")?;
+    Ok(if exists { "sent" } else { "NULL" })
+}
+
 pub(crate) fn read_entries(
     connection: &Connection,
     order: Order,
@@ -44,25 +50,20 @@ pub(crate) fn read_entries(
         }
     }
     let mut uids = HashSet::new();
-    let sent = if has_column(connection, "sent")? {
-        "sent"
-    } else {
-        "NULL"
-    };
+    let sent = sent_column(connection)?;
     let checksum = checksum::column(connection, "entry")?;
     let stamp = stamps::column(connection, "entry")?;
     let mut result = Ok(());
     let mut visit = |row: &Row<'_>| -> rusqlite::Result<()> {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
-        if let (Some(channel), Some(entry)) = (channel, entry(row, &mut uids))
+        if let (Some(channel), Some(record)) = (channel, record(row, &mut uids))
             && is_intact(row)?
-            && let Some(stamp) = stamps::parse(row.get_ref(8)?, entry.ts)
+            && let Some(stamp) = stamps::parse(row.get_ref(8)?, record.ts)
         {
-            if stamp > entry.ts {
+            if stamp > record.ts {
                 restore(history::Input::Stamp(stamp).into());
             }
-            let sent = row.get_ref(6)?.as_str().ok().and_then(Sent::parse);
-            let (channel, record) = (channel.clone(), Record { entry, sent });
+            let channel = channel.clone();
             restore(Input::Restore { channel, record });
         } else if result.is_ok() {
             result = Err(Trouble::altered("entry"));
@@ -122,22 +123,27 @@ pub(crate) fn stored(
         if !is_intact(row)? {
             return Err(Trouble::altered("entry"));
         }
-        let text = |column| row.get_ref(column).map(|value| value.as_str().ok());
-        let (sent, who) = (text(6)?.and_then(Sent::parse), text(8)?.map(Name::from));
+        let who = row.get_ref(8)?.as_str().ok().map(Name::from);
         let stamp = row.get_ref(9)?;
-        Ok(entry(row, uids).map(|entry| Stored {
-            stamp: stamps::parse(stamp, entry.ts).unwrap_or(entry.ts),
+        Ok(record(row, uids).map(|record| Stored {
+            stamp: stamps::parse(stamp, record.ts).unwrap_or(record.ts),
             channel: channel.clone(),
-            record: Record { entry, sent },
+            record,
             who,
         }))
     })?;
     found.next().unwrap_or(Ok(None))
 }
 
+/// The [`entry`] of a row, with the `sent` that follows its payload.
+pub(crate) fn record(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Record> {
+    let sent = row.get_ref(6).ok()?.as_str().ok().and_then(Sent::parse);
+    entry(row, uids).map(|entry| Record { entry, sent })
+}
+
 /// The entry of a row: `None` if the row is not one that a server writes. `uids` has those of earlier rows, which share
 /// their memory.
-pub(crate) fn entry(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Entry> {
+fn entry(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Entry> {
     let origin: [u8; 16] = row.get(1).ok()?;
     let uid = row.get_ref(4).ok()?.as_str().ok()?;
     let uid = uids.get(uid).cloned().unwrap_or_else(|| {

@@ -124,7 +124,9 @@ impl Host {
         if let Some(task) = evicted.and_then(|id| self.pending.borrow_mut().remove(&id)) {
             // Dropping a handle of async-std only detaches the task.
             spawn_local(task.cancel());
-            tracing::debug!("evicted a pending connection for a new one (--max-pending-connections)");
+            tracing::debug!(
+                "evicted a pending connection for a new one (--max-pending-connections)"
+            );
         }
         let (host, id) = (self.clone(), connection.id);
         let task = spawn_local(async move {

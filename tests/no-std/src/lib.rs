@@ -30,6 +30,6 @@ pub extern "C" fn handle_one() -> usize {
     let mut node = Node::new(Config::default(), &Seed([0; 32]));
     let now = Now { mono: Instant::from_micros(0), unix: 0 };
     let client = Client::new(ClientConfig::new("alice", "example"), &Seed([0; 32]));
-    let dialed = client.map_or(0, |mut client| client.handle(now, ClientEvent::Timeout).count());
-    node.handle(now, Event::Timeout).count() + dialed
+    let dialed = client.map_or(0, |mut client| client.step(now, ClientEvent::Timeout).count());
+    node.step(now, Event::Timeout).count() + dialed
 }

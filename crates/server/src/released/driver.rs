@@ -38,3 +38,41 @@ fn converting(mut execute: impl FnMut(Instruction)) -> impl FnMut(Output) {
         Err(_) => debug_assert!(false, "no instruction represents this output"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::{Closing, Config, ConnId, Frame, Role, Seed, Source};
+
+    use super::*;
+    use crate::Node;
+    use crate::history::Recorder;
+
+    #[test]
+    fn outputs_become_instructions() {
+        let mut driver = Driver {
+            node: &mut Node::new(Config::default(), &Seed([0; 32])),
+            history: &mut Recorder::default(),
+            push: None,
+            meter: None,
+            run_side_effect: &drop,
+        };
+        let conn = ConnId(1);
+        let opened = Event::Opened {
+            conn,
+            role: Role::Accepted,
+            source: Source(1),
+        };
+        let frame = Frame::text(r#"{"uid":"ann","channel":"c"}"#);
+        let mut actions = Vec::new();
+        for event in [opened, Event::Frame { conn, frame }, Event::Shutdown] {
+            driver.handle(Now::default(), event, |instruction| {
+                if let Instruction::Command(Command::Action(action)) = instruction {
+                    actions.push(action);
+                }
+            });
+        }
+        let why = Closing::Restarting;
+        assert!(actions.contains(&Action::Resume { conn, link: false }));
+        assert!(actions.contains(&Action::Close { conn, why }));
+    }
+}

@@ -1,7 +1,9 @@
 //! The order of fields, and payloads in parts.
 
+use mles_sansio::envelope::{Enveloped, split};
+
 use super::*;
-use crate::json::{begin_message, end_message};
+use crate::json::{begin_feed_message, begin_message, end_message};
 
 const ID: EntryId = EntryId {
     server: 1,
@@ -86,4 +88,22 @@ fn the_released_functions_leave_the_payload_to_the_caller() {
     out += r#","payload":"hi""#;
     end_message(true, true, &mut out);
     assert_eq!(names(&out), "id time uid kind payload replay gap");
+}
+
+#[test]
+fn the_released_line_of_a_feed_begins_with_channel_and_cursor() {
+    let head = r#"{"uid":"ann","ts":0,"at":"000000000001.2","sent":"00000000000000ab.3"}"#;
+    let frame = mles_sansio::Frame::text(format!("{head}\nhi"));
+    let Some(Enveloped::Entry { envelope, .. }) = split(&frame) else {
+        panic!("the envelope is valid");
+    };
+    let mut out = String::new();
+    begin_feed_message(
+        ("c", Cursor::of("c", ID, 0)),
+        &envelope,
+        Kind::Text,
+        &mut out,
+    );
+    end_message(false, false, &mut out);
+    assert_eq!(names(&out), "channel cursor id time uid kind sent replay");
 }

@@ -250,7 +250,7 @@ impl Peering {
             has_upstream: upstream.is_some(),
             upstream_peer: upstream.and_then(|link| link.dialed_peer),
             paused: cx.shutting_down || turning,
-            wait_max: cx.dial_wait_max(upstream.is_some()),
+            wait_max: cx.dial_wait_max(self.links.nodes().len() > 0),
             out: &mut cx.out,
         }
     }

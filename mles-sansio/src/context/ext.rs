@@ -34,9 +34,9 @@ pub(crate) struct Archive {
 }
 
 impl Context {
-    /// A replica without an upstream protects nothing, so it dials more often than U1.3 says.
-    pub(crate) fn dial_wait_max(&self, has_upstream: bool) -> Duration {
-        if self.archive.is_replica && self.archive.profile.is_some() && !has_upstream {
+    /// A replica without a link protects nothing, so it dials more often than U1.3 says.
+    pub(crate) fn dial_wait_max(&self, has_link: bool) -> Duration {
+        if self.archive.is_replica && self.archive.profile.is_some() && !has_link {
             return Duration::from_secs(8); // V10.1
         }
         Duration::MAX

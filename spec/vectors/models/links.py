@@ -257,6 +257,8 @@ class Links:
             self.at(channel.wanted_until, lambda: self.look_at_interest(channel))
 
     def look_at_interest(self, channel):
+        if self.channels.get(channel.name) is not channel:
+            return  # The timer of a forgotten channel (M3.9) says nothing about a new one with its name.
         lane = self.upstream and self.upstream.lanes.get(channel.name)
         if lane and lane.phase == "joined" and lane.done and not self.is_wanted(channel):
             lane.leaving = lane.woken = True
@@ -270,7 +272,8 @@ class Links:
 
     def flush(self):
         """Everything that can go out on links does."""
-        for link in self.links():
+        # The upstream link comes first, because its end gives the other links something to send.
+        for link in sorted(self.links(), key=lambda link: link is not self.upstream):
             if self.was_set_since(link) and (link.controls or any(lane.woken for lane in link.lanes.values())):
                 self.close(link, 1012, "O1.7")
         for link in self.links():

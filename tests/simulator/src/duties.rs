@@ -199,6 +199,18 @@ impl Monitor {
             }
         }
         self.note_interest();
+        // An empty replay ends a wait without a frame, so the next frames can be a replay or live.
+        let alternative = self.after_empty_replays();
+        let verdict = self.check_answer(events, actions);
+        let Some(mut retry) = alternative.filter(|_| verdict.is_err()) else {
+            return verdict;
+        };
+        retry.check_answer(events, actions).or(verdict)?;
+        *self = retry;
+        Ok(())
+    }
+
+    fn check_answer(&mut self, events: &[Event], actions: &[PortAction]) -> Verdict {
         for event in events {
             self.receive(event);
         }

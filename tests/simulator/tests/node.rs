@@ -132,6 +132,13 @@ fn the_model_passes() {
 
 #[test]
 #[ignore = "needs Python"]
+fn an_empty_replay_can_end_a_wait() {
+    // In this drill, J2.9 empties a delayed replay, and an omitted uid then joins again.
+    check("python3 port.py", "--seeds 332..333", 0, &["0 of 1 runs"]);
+}
+
+#[test]
+#[ignore = "needs Python"]
 fn a_port_without_extensions_passes() {
     let port = changed_model("node", "mark(payload)", "None");
     check(&port, "--seeds 0..2", 0, &["neither entries nor"]);

@@ -60,6 +60,12 @@ enum Need {
     Deferrable,
 }
 
+impl Wait {
+    fn may_be_over(&self, now: Span) -> bool {
+        self.may_end || now.may_be_after(self.since, WAIT_MAX / 2)
+    }
+}
+
 impl Item {
     fn required(content: Content, duty: Duty) -> Self {
         Self {
@@ -244,6 +250,45 @@ impl Monitor {
         self.stream(conn).wait = None;
     }
 
+    fn may_replay_nothing(&self, conn: Conn) -> bool {
+        let replay = self.replay(conn, true);
+        replay.iter().all(|item| item.need != Need::Required)
+    }
+
+    /// The state if the waiting recipients of the current answer have already had an empty replay.
+    /// `None` if that is possible for none of them.
+    pub(super) fn after_empty_replays(&self) -> Option<Self> {
+        let mut after = None;
+        for (&conn, member) in &self.members {
+            if let Some(wait) = &member.stream.wait
+                && wait.may_be_over(self.now)
+                && self.answer.frames.iter().any(|(own, _)| *own == conn)
+                && self.may_replay_nothing(conn)
+            {
+                let after = after.get_or_insert_with(|| self.clone());
+                after.stream(conn).wait = None;
+                for item in self.replay(conn, true) {
+                    after.note_omission(conn, item);
+                }
+            }
+        }
+        after
+    }
+
+    /// The node owes an omitted announcement while it is in the history (J3.10).
+    fn note_omission(&mut self, conn: Conn, item: Item) {
+        let member = &self.members[&conn];
+        if let (Content::Entry(index), Need::Deferrable) = (item.content, item.need)
+            && !member.has_token()
+        {
+            let channel = self.channel(&member.channel.clone());
+            let entry = &channel.entries[index];
+            if entry.eviction.is_none() {
+                channel.omitted.insert(entry.header.uid.clone());
+            }
+        }
+    }
+
     /// `announcement` is that of the entry's uid.
     pub(super) fn deliver(&mut self, name: &str, index: usize, announcement: Option<usize>) {
         let channel = self
@@ -302,15 +347,13 @@ impl Monitor {
     fn skip(&mut self, conn: Conn, count: usize, evidence: &str) -> Verdict {
         let name = self.members[&conn].channel.clone();
         for item in Vec::from_iter(self.stream(conn).expected.drain(..count)) {
+            self.note_omission(conn, item);
             let mut duty = item.duty;
             let missing = match item.content {
                 Content::Echo(field) => format!("the string from `{field}`"),
                 Content::Answer => "the answer".to_owned(),
                 Content::Entry(index) => {
-                    let entry = self.channels[&name].entries[index].clone();
-                    if item.need == Need::Deferrable && !self.members[&conn].has_token() {
-                        self.channel(&name).omitted.insert(entry.header.uid);
-                    }
+                    let entry = &self.channels[&name].entries[index];
                     let comes_later = |(own, frame): &(Conn, Frame)| {
                         *own == conn && split_envelope(&frame.payload).1 == entry.frame.payload
                     };
@@ -371,11 +414,7 @@ impl Monitor {
             return;
         };
         // The end of the wait is invisible if the replay is empty.
-        if self
-            .replay(conn, true)
-            .iter()
-            .any(|item| item.need == Need::Required)
-        {
+        if !self.may_replay_nothing(conn) {
             debts.add(duty, format!("sent the replay on c{conn}"));
         }
     }

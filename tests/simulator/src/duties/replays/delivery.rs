@@ -6,7 +6,6 @@ use serde_json::Value;
 use super::{ANSWERS, Content, GETS_RECEIPT, Item, WAITS, parse_id};
 use crate::duties::channel::{Entry, Source};
 use crate::duties::frames::quote;
-use crate::duties::joins::WAIT_MAX;
 use crate::duties::{Conn, Duty, Monitor, Verdict, require};
 use crate::ledger::Violation;
 use crate::traffic::split_envelope;
@@ -69,7 +68,7 @@ impl Monitor {
         }
         if let Some(wait) = &member.stream.wait {
             require!(
-                wait.may_end || self.now.may_be_after(wait.since, WAIT_MAX / 2),
+                wait.may_be_over(self.now),
                 WAITS,
                 "{sent} without waiting for its upstream."
             );

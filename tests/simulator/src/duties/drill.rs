@@ -434,6 +434,10 @@ impl Run {
             .values()
             .any(|link| self.monitor.was_clock_set(link))
         {
+            // A message must not leave on these links. Without one, the next ping closes them (O1.7).
+            if self.one_in(2) {
+                self.send_from_client()?;
+            }
             self.pass(6000)?;
         }
         Ok(())

@@ -254,6 +254,11 @@ impl Monitor {
         }
         let sent = format!("sent {} on c{conn}", quote(frame));
         let link = &self.links[&conn];
+        require!(
+            !self.was_clock_set(link),
+            CLOCKS_AGREE,
+            "{sent}, but its clock has been set since that link opened."
+        );
         let Some(parsed) = LinkFrame::parse(&fields_of(frame), &self.settings.uid) else {
             require!(
                 link.has_extensions,

@@ -72,6 +72,11 @@ class FreeNode(port.Node):  # type: ignore[misc]
         if link.end == "upper" and self.time - link.since < 10 * SECOND:
             link.controls.append("path")
 
+    def root_changed(self) -> None:
+        if self.upstream and not self.dialing:
+            self.next = 0  # G1.1
+        super().root_changed()
+
     def turned(self, link: Any, path: list[str]) -> None:
         if self.entries or link.end != "upper":
             super().turned(link, path)

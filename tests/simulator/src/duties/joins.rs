@@ -9,7 +9,7 @@ use super::{Conn, Debts, Duty, Monitor, Span, Verdict, require};
 use crate::ledger::Violation;
 use crate::plan::{SECOND, Time};
 
-/// The longest wait for an upstream (S3.2, W1.1). A node may give up earlier, but half of this counts as no wait.
+/// The wait for a silent upstream (S3.2, W1.1). The monitor tolerates a node that gives up after half of it.
 pub(super) const WAIT_MAX: Time = 2 * SECOND;
 const LINGER: Time = 600 * SECOND;
 const RETRY: Time = 30 * SECOND;

@@ -149,7 +149,7 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --backup --replica --replicas --replica-invitation --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --shared-key-file --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --backup --replica --replicas --replica-invitation --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -188,6 +188,10 @@ _mles() {
                     return 0
                     ;;
                 --public-url)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --shared-key-file)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -387,11 +391,15 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
-                --filelimit)
+                --max-pending-connections)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
                 -f)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --filelimit)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= backup= replica= replicas= replica-invitation= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= memory= max-sessions= f/filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= shared-key-file= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= backup= replica= replicas= replica-invitation= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= memory= max-sessions= f/max-pending-connections= filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -31,7 +31,8 @@ complete -c mles -n "__fish_mles_needs_command" -l tls-key -d 'Private key of th
 complete -c mles -n "__fish_mles_needs_command" -s d -l domains -d 'Get a Let\'s Encrypt certificate for this domain' -r
 complete -c mles -n "__fish_mles_needs_command" -l tls-self-signed -d 'Serve your local network under this name' -r
 complete -c mles -n "__fish_mles_needs_command" -l public-url -d 'Address at which users reach the chat page, for the links of mles invite' -r
-complete -c mles -n "__fish_mles_needs_command" -l key-file -d 'File whose first line is the shared key, which works like one password for all clients' -r
+complete -c mles -n "__fish_mles_needs_command" -l shared-key-file -d 'File whose first line is the shared key, which works like one password for all clients' -r
+complete -c mles -n "__fish_mles_needs_command" -l key-file -d 'Former name of --shared-key-file' -r
 complete -c mles -n "__fish_mles_needs_command" -l keys -d 'Require a personal key from this key file' -r
 complete -c mles -n "__fish_mles_needs_command" -l private-channels -d 'Number of private channels that each personal key may create' -r
 complete -c mles -n "__fish_mles_needs_command" -s e -l email -d 'Email address at which the certificate authority (CA) can contact you' -r
@@ -72,7 +73,8 @@ complete -c mles -n "__fish_mles_needs_command" -l probe-timeout -d 'Time limit 
 complete -c mles -n "__fish_mles_needs_command" -l stop-timeout -d 'Time limit for clients to read their queued messages when the server stops or restarts' -r
 complete -c mles -n "__fish_mles_needs_command" -l memory -d 'Maximum memory of the server' -r
 complete -c mles -n "__fish_mles_needs_command" -l max-sessions -d 'Maximum number of concurrent sessions' -r
-complete -c mles -n "__fish_mles_needs_command" -s f -l filelimit -d 'Maximum number of concurrent connections that have not joined a channel' -r
+complete -c mles -n "__fish_mles_needs_command" -s f -l max-pending-connections -d 'Maximum number of concurrent connections that have not joined a channel' -r
+complete -c mles -n "__fish_mles_needs_command" -l filelimit -d 'Former name of --max-pending-connections' -r
 complete -c mles -n "__fish_mles_needs_command" -l rate-limit -d 'Maximum number of new connections per minute from one IPv4 address or IPv6 /64 network' -r
 complete -c mles -n "__fish_mles_needs_command" -l per-ip-limit -d 'Maximum number of concurrent connections from one IPv4 address or IPv6 /64 network' -r
 complete -c mles -n "__fish_mles_needs_command" -l send-rate -d 'Maximum rate at which a client may send messages, bytes, or both' -r

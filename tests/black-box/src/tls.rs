@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
     ClientConfig, ClientConnection, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore,
@@ -19,7 +20,11 @@ pub type Tls = StreamOwned<ClientConnection, TcpStream>;
 #[must_use]
 #[expect(deprecated, reason = "such programs must still connect")]
 pub fn classical_provider() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
+    CryptoProvider {
+        // Like most clients, and unlike the default of rustls, it prefers X25519.
+        kx_groups: vec![X25519, SECP256R1, SECP384R1],
+        ..rustls::crypto::ring::default_provider()
+    }
 }
 
 /// A configuration that takes any certificate, offers TLS 1.2 and 1.3, and no ALPN.

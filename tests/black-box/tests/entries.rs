@@ -95,7 +95,8 @@ fn a_day_of_reconnects(binary: &Binary) {
     assert!(got == Vec::from_iter((0..300).map(text)));
     let bytes = line.bytes() - before;
     eprintln!("{before} bytes for the first connection, {bytes} for the reconnects");
-    assert!(bytes <= 500_000, "{bytes}");
+    // Each handshake also carries the key and the ciphertext of ML-KEM-768.
+    assert!(bytes <= 500_000 + 100 * (1184 + 1088), "{bytes}");
 }
 
 /// E3.1, L3.3: receipts that exceed the outbox do no harm while the socket takes them.

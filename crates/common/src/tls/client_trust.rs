@@ -8,6 +8,7 @@ use data_encoding::HEXLOWER;
 use mles_key_exchange::internal::X25519MLKEM768;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime, alg_id};
 use rustls::server::ParsedCertificate;
@@ -385,7 +386,8 @@ pub fn parse_fingerprint(text: &str) -> Result<[u8; 32], String> {
 pub fn provider() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "it lacks only the key exchange that we add")]
     let mut provider = rustls::crypto::ring::default_provider();
-    provider.kx_groups.insert(0, X25519MLKEM768);
+    // The default order starts with P-384, which would cost a second hello with an older server.
+    provider.kx_groups = vec![X25519MLKEM768, X25519, SECP256R1, SECP384R1];
     Arc::new(provider)
 }
 

@@ -363,8 +363,9 @@ fn record(secret: &ConnectionTrafficSecrets, number: u64, kind: u8, content: &[u
         .zip(last)
         .for_each(|(byte, by)| *byte ^= by);
     let mut inner = [content, &[kind]].concat();
-    let length = u8::try_from(inner.len() + AES_128_GCM.tag_len()).unwrap();
-    let head = [APPLICATION_DATA, 3, 3, 0, length];
+    let length = u16::try_from(inner.len() + AES_128_GCM.tag_len()).unwrap();
+    let [high, low] = length.to_be_bytes();
+    let head = [APPLICATION_DATA, 3, 3, high, low];
     let key = LessSafeKey::new(UnboundKey::new(&AES_128_GCM, key.as_ref()).unwrap());
     let nonce = Nonce::assume_unique_for_key(nonce);
     key.seal_in_place_append_tag(nonce, Aad::from(head), &mut inner)

@@ -323,15 +323,21 @@ impl<A: Queries> View<A> {
         Ok(holes)
     }
 
-    /// The window's messages that the archive may lack. A complete archive has all those after its last hole.
+    /// The window's messages that the archive may lack. For a complete archive, only a hole after its newest message
+    /// counts, because no line could show that hole. Its size limit may have removed older messages.
     fn perhaps_unarchived(&self, floor: u64) -> Result<&[Record], A::Error> {
         let messages = &self.window.messages;
         let (Some(archive), Coverage::Complete) = (&self.archive, self.coverage) else {
             return Ok(messages);
         };
-        let holes = archive.scan_back(Position::END, floor, &mut |_| ControlFlow::Break(()))?;
+        let mut newest = Position::END;
+        let holes = archive.scan_back(Position::END, floor, &mut |message| {
+            newest = Position::of(&message.record);
+            ControlFlow::Break(())
+        })?;
         let last_hole = holes.into_iter().max();
-        Ok(&messages[..messages.partition_point(|record| Some(record.ts) <= last_hole)])
+        let newer = &messages[messages.partition_point(|record| Position::of(record) <= newest)..];
+        Ok(&newer[..newer.partition_point(|record| Some(record.ts) <= last_hole)])
     }
 
     /// The times of the window's losses that may not be in the archive.

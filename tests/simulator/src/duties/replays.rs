@@ -14,7 +14,7 @@ use crate::traffic::split_envelope;
 mod delivery;
 
 const WAITS: Duty =
-    "a joiner gets nothing until its channel is synchronised, for at most 2 s (W1.1)";
+    "a joiner gets nothing until its channel is synchronised, or 2 s have passed (W1.1)";
 const GETS_RECEIPT: Duty = "every message gets a receipt with its number (E3.1)";
 const ANSWERS: Duty = "the answer to `sent` follows the token, and is at least that number (E3.2)";
 

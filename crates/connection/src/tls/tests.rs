@@ -268,8 +268,7 @@ fn open_with_keys() -> (UnbufferedClientConnection, Wire, ServerTls) {
     (client, wire, server)
 }
 
-/// Whoever alternates empty records with new keys, and so stays within the limits of rustls, does not keep a read from
-/// returning.
+/// A read returns even if a client alternates empty records with new keys, and so stays within the limits of rustls.
 #[test]
 fn records_without_data() {
     let (client, mut wire, mut server) = open_with_keys();

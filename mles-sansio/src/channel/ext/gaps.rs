@@ -188,7 +188,7 @@ impl Comparison<'_> {
         self.remembers_losses && self.stamps.is_intact_run(server) && self.left_at() > 0
     }
 
-    /// The same, unless something shows that the client has missed nothing. The id is often that of
+    /// The unseen id, unless something shows that the client has missed nothing. The id is often that of
     /// an announcement which was replaced before this node had the channel.
     pub(crate) fn unknown_id(&self) -> Option<EntryId> {
         let (channel, id) = (self.channel, self.unseen_id()?);

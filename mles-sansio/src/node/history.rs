@@ -146,7 +146,9 @@ impl Node {
             if is_deleted {
                 return None;
             }
-            let stamp = stamp.max(entry.ts);
+            // Z3.5: another run may have stamped the origin's previous message.
+            let previous = message_ts.map_or(0, |_| channel.history.previous_stamp(&entry));
+            let stamp = stamp.max(entry.ts).max(previous);
             self.cx.stamps.raise(stamp);
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
             Some((

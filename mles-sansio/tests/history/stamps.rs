@@ -96,6 +96,17 @@ fn a_message_that_is_not_late_has_the_same_cursor_on_all_servers() {
     assert_eq!(resume(&mut other, &cursor).0, "a1");
 }
 
+/// Z3.5, Z3.6
+#[test]
+fn a_message_from_a_late_store_follows_the_previous_one_of_its_origin() {
+    let mut server = start(9);
+    let cursors = forward(&mut server, &messages());
+    server.restore(record(B, 2, 1_450_000));
+    let time = json!(Cursor::at_time(0).to_string());
+    assert_eq!(resume(&mut server, &time).0, "a1 b1 b2");
+    assert_eq!(resume(&mut server, &cursors[1]).0, "gap");
+}
+
 /// Z3.6
 #[test]
 fn a_crash_causes_one_notice() {

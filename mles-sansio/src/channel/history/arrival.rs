@@ -1,6 +1,6 @@
 //! The messages of a history with their [stamps](crate::history::stamps) (spec: Z2.3, Z3.2).
 
-use super::{History, MESSAGES};
+use super::{History, MESSAGES, Stored};
 use crate::api::Record;
 
 impl History {
@@ -37,11 +37,29 @@ impl History {
 
     /// The entries that are not announcements, from the newest to the oldest in history order.
     pub(crate) fn newest_messages(&self) -> impl Iterator<Item = (u64, &Record)> {
-        let mut lists = MESSAGES.map(|list| self.lists[list].iter().rev().peekable());
-        core::iter::from_fn(move || {
-            let [small, large] = lists.each_mut().map(|it| Some(it.peek()?.record.order()));
-            let stored = lists[usize::from(large > small)].next()?;
-            Some((stored.stamp, &stored.record))
-        })
+        newest_first(MESSAGES.map(|list| self.lists[list].iter()))
     }
+
+    /// The stamp of the previous message from the same origin, or 0.
+    pub(crate) fn previous_stamp(&self, message: &Record) -> u64 {
+        let earlier = MESSAGES.map(|list| {
+            let list = &self.lists[list];
+            list.range(..list.partition_point(|stored| stored.record.order() < message.order()))
+        });
+        newest_first(earlier)
+            .find(|(_, record)| record.origin == message.origin)
+            .map_or(0, |(stamp, _)| stamp)
+    }
+}
+
+/// Merges the lists of small and large messages backwards.
+fn newest_first<'a>(
+    lists: [impl DoubleEndedIterator<Item = &'a Stored>; 2],
+) -> impl Iterator<Item = (u64, &'a Record)> {
+    let mut lists = lists.map(|list| list.rev().peekable());
+    core::iter::from_fn(move || {
+        let [small, large] = lists.each_mut().map(|it| Some(it.peek()?.record.order()));
+        let stored = lists[usize::from(large > small)].next()?;
+        Some((stored.stamp, &stored.record))
+    })
 }

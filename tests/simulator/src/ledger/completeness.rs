@@ -142,7 +142,10 @@ impl Ledger<'_> {
     }
 
     fn has_notice_of(&self, reader: &Reader, message: &Message, copy: &Accepted) -> bool {
-        let mut places = self.places_of(reader, message, copy);
+        let places = || self.places_of(reader, message, copy);
+        let next = places()
+            .find(|(_, is_later)| *is_later)
+            .map_or(usize::MAX, |(place, _)| place);
         let allowed = match reader.setup.kind == Kind::Pages {
             // Exception 3: the loss of an earlier run has the date of the next start.
             is_pages
@@ -152,16 +155,11 @@ impl Ledger<'_> {
                 0..=usize::MAX
             }
             true => {
-                places
-                    .filter(|(_, is_later)| !is_later)
-                    .last()
-                    .map_or(0, |(place, _)| place + 1)..=usize::MAX
+                // Exception 3: a wrong date can put an earlier message after the next one.
+                let previous = places().take_while(|(place, _)| *place < next).last();
+                previous.map_or(0, |(place, _)| place + 1)..=usize::MAX
             }
-            false => {
-                0..=places
-                    .find(|(_, is_later)| *is_later)
-                    .map_or(usize::MAX, |(place, _)| place)
-            }
+            false => 0..=next,
         };
         reader.stubs.contains(&copy.id)
             || reader

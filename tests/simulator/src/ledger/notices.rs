@@ -40,10 +40,21 @@ impl Ledger<'_> {
     fn depends_on_peer(&self, reader: &Reader, gap: &Gap) -> bool {
         let kind = reader.setup.kind;
         let has_no_vector = kind.is_feed() || kind == Kind::Poller;
+        let may_lack_copy = has_no_vector || self.gets_copy_after_reconnect(reader, gap);
         !self.is_single()
             && (self.has_loss_on_link
-                || self.has_copies(reader.setup.server, gap.at) && has_no_vector
+                || self.has_copies(reader.setup.server, gap.at) && may_lack_copy
                 || kind == Kind::FeedOfPrefix)
+    }
+
+    /// Repair sends a connected member a notice instead of the copy, which only a later replay contains.
+    fn gets_copy_after_reconnect(&self, reader: &Reader, gap: &Gap) -> bool {
+        reader.deliveries.iter().any(|delivery| {
+            let mut copies = self.messages[delivery.message].copies.iter();
+            delivery.connected_at > gap.at
+                && copies.any(|copy| copy.at() <= gap.at)
+                && self.arrival(reader, delivery.message).is_none()
+        })
     }
 
     /// Whether a poller has resumed with an id that is deleted, or that a message of another origin has overtaken.

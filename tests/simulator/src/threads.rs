@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use mles_connection::instruction::Instruction;
 use mles_sansio::Now;
+use mles_sansio::Output;
 use mles_server::SideEffect;
 use mles_server::internal::{MainLoop, Next, Platform, Scale, Writer};
 
@@ -22,7 +22,7 @@ pub(crate) struct Threads {
     pub(crate) main: Mutex<Option<MainLoop>>,
     pub(crate) writer: Mutex<Option<WriterThread>>,
     /// What the node has asked of the network.
-    pub(crate) instructions: Mutex<Vec<Instruction>>,
+    pub(crate) outputs: Mutex<Vec<Output>>,
     pub(crate) effects: Mutex<Vec<SideEffect>>,
     /// Present while the run is recorded.
     pub(crate) tap: Mutex<Option<Tap>>,
@@ -47,13 +47,13 @@ impl Threads {
             mono,
             unix: self.unix(),
         };
-        let (mut main, mut instructions) = (lock(&self.main), lock(&self.instructions));
+        let (mut main, mut outputs) = (lock(&self.main), lock(&self.outputs));
         let mut tap = lock(&self.tap);
         while let Some(effects) = main.as_mut().and_then(|main| {
             if let Some(tap) = tap.as_mut() {
                 tap.observe(&main.node, now);
             }
-            main.iterate(now, |next| instructions.push(next))
+            main.iterate(now, |next| outputs.push(next))
         }) {
             lock(&self.effects).extend(effects);
         }

@@ -6,11 +6,10 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::time::Instant;
 
-use mles_connection::instruction::Instruction;
 use mles_sansio::history::{Fetch, Retentions};
 use mles_sansio::internal::{Found, Page, PageRequest};
 use mles_sansio::publish::{Caller, Published};
-use mles_sansio::{EntryId, Frame, Now, header};
+use mles_sansio::{EntryId, Frame, Now, Output, header};
 
 use crate::history::base::counters::HistoryFile;
 use crate::history::base::location::folder_of;
@@ -109,7 +108,7 @@ impl MainLoop {
     pub fn iterate(
         &mut self,
         now: Now,
-        mut execute: impl FnMut(Instruction),
+        mut execute: impl FnMut(Output),
     ) -> Option<Vec<SideEffect>> {
         let (mut messages, effects) = (Vec::new(), RefCell::new(Vec::new()));
         self.inbox.take(&mut messages);
@@ -123,7 +122,7 @@ impl MainLoop {
             run_side_effect: &collect,
         };
         for message in messages {
-            drop(driver.receive(now, message, &mut execute));
+            drop(driver.handle_message(now, message, &mut execute));
         }
         driver.finish_iteration();
         Some(effects.into_inner())

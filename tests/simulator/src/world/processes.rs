@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use mles_connection::connections::Command;
-use mles_connection::instruction::Instruction;
 use mles_sansio::history::{self, Fetch, Progress};
 use mles_sansio::{
-    Action, ConnId, DialFault, Ending, Event as NodeEvent, Frame, Frames, GroupId, Input, Node,
-    NodeId, Nonces, PeerId, Role, Source,
+    ConnId, DialFault, Ending, Event as NodeEvent, Frame, Frames, GroupId, Input, Node, NodeId,
+    Nonces, Output, PeerId, Role, Source,
 };
 use mles_server::SideEffect;
 use mles_server::internal::Services;
@@ -112,15 +110,15 @@ impl World<'_> {
         while let Some(services) = &self.processes[index].services {
             watch_at = services.watch(self.clock.instant());
             threads.run_node();
-            let instructions = std::mem::take(&mut *lock(&threads.instructions));
+            let outputs = std::mem::take(&mut *lock(&threads.outputs));
             let effects = std::mem::take(&mut *lock(&threads.effects));
-            if instructions.is_empty() && effects.is_empty() {
+            if outputs.is_empty() && effects.is_empty() {
                 self.judge_node(index, &[]);
                 break;
             }
-            instructions
+            outputs
                 .into_iter()
-                .for_each(|instruction| self.execute(index, instruction));
+                .for_each(|output| self.execute(index, output));
             let mut dials = Vec::new();
             for effect in effects {
                 if let SideEffect::Dial(DialTarget::Peer(peer)) = effect {
@@ -245,20 +243,22 @@ impl World<'_> {
         });
     }
 
-    fn execute(&mut self, process: usize, instruction: Instruction) {
-        if let Instruction::Pause(conn) | Instruction::Unpause(conn) = instruction {
-            let pipe = conn.0 as usize ^ 1;
-            self.pipes[pipe].is_paused = matches!(instruction, Instruction::Pause(_));
-            self.count(Rare::SenderIsPaused, self.pipes[pipe].is_paused);
-            return self.schedule(self.now(), Event::Pipe(pipe));
-        }
-        let Instruction::Command(Command::Action(action)) = instruction else {
-            return;
-        };
+    fn pause(&mut self, conn: ConnId, is_paused: bool) {
+        let pipe = conn.0 as usize ^ 1;
+        self.pipes[pipe].is_paused = is_paused;
+        self.count(Rare::SenderIsPaused, is_paused);
+        self.schedule(self.now(), Event::Pipe(pipe));
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the driver executes the other outputs"
+    )]
+    fn execute(&mut self, process: usize, output: Output) {
         let groups = &mut self.processes[process].groups;
-        match action {
-            Action::Send { conn, frames } => self.send_live(process, conn, &frames),
-            Action::Broadcast {
+        match output {
+            Output::Send { conn, frames } => self.send_live(process, conn, &frames),
+            Output::Broadcast {
                 group,
                 except,
                 frames,
@@ -270,31 +270,30 @@ impl World<'_> {
                     self.send_live(process, conn, &frames);
                 }
             }
-            Action::Replay { conn, frames } => {
+            Output::Replay { conn, frames } => {
                 frames
                     .iter()
                     .for_each(|frame| self.write(conn.0 as usize, Packet::Frame(frame.clone())));
                 self.write(conn.0 as usize, Packet::Written);
             }
-            Action::Join { conn, group } => _ = groups.insert(conn, group),
-            Action::Leave { conn, .. } => _ = groups.remove(&conn),
-            Action::Resume { conn, .. } => {
+            Output::Join { conn, group } => _ = groups.insert(conn, group),
+            Output::Leave { conn, .. } => _ = groups.remove(&conn),
+            Output::Resume { conn, .. } => {
                 self.pipes[conn.0 as usize ^ 1].awaits_resume = false;
                 self.schedule(self.now(), Event::Pipe(conn.0 as usize ^ 1));
             }
-            Action::Ping { conn } => self.write(conn.0 as usize, Packet::Ping),
-            Action::Discard { conn } => {
+            Output::Ping { conn } => self.write(conn.0 as usize, Packet::Ping),
+            Output::Discard { conn } => {
                 self.discard(conn.0 as usize);
                 self.write(conn.0 as usize, Packet::Drained);
             }
-            Action::Close { conn, why } => {
+            Output::Close { conn, why } => {
                 groups.remove(&conn);
                 self.close(conn.0 as usize, Packet::Close(why.code()));
             }
-            Action::StoreHistory { .. }
-            | Action::Dial { .. }
-            | Action::DialBridge { .. }
-            | Action::Notice(_) => {}
+            Output::History(history::Output::Pause(conn)) => self.pause(conn, true),
+            Output::History(history::Output::Unpause(conn)) => self.pause(conn, false),
+            _ => {}
         }
     }
 

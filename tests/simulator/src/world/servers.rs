@@ -104,7 +104,7 @@ impl World<'_> {
             scale: self.setup.limits.scale,
             main: Mutex::default(),
             writer: Mutex::default(),
-            instructions: Mutex::default(),
+            outputs: Mutex::default(),
             effects: Mutex::default(),
             tap: Mutex::default(),
         });

@@ -36,8 +36,8 @@ pub(crate) struct Accepted {
 }
 
 impl Channel {
-    /// Accepts a message that has no sequence number yet (M1.4). Returns it if the numbers
-    /// of this node are used up.
+    /// Accepts a message that has no sequence number yet (M1.4). Returns the message as `Err` if
+    /// this node has no numbers left.
     pub(crate) fn accept_own(
         &mut self,
         now: Now,
@@ -67,7 +67,7 @@ impl Channel {
             frame,
         };
         let stamp = stamps.next(entry.ts, now.unix);
-        Ok(self.accept(Record { entry, sent }, stamp, who, config))
+        Ok(self.store_accepted(Record { entry, sent }, stamp, who, config))
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
@@ -91,7 +91,7 @@ impl Channel {
             Some(loss) => self.stamp_of_recovered(stamps, &record, loss),
             None => stamps.next(record.ts, now.unix),
         };
-        let mut accepted = self.accept(record, stamp, None, config);
+        let mut accepted = self.store_accepted(record, stamp, None, config);
         accepted.readers.is_observed &= lost.is_none();
         Some(accepted)
     }
@@ -110,7 +110,7 @@ impl Channel {
     }
 
     /// Stores a new message in the history.
-    fn accept(
+    fn store_accepted(
         &mut self,
         record: Record,
         stamp: u64,

@@ -46,7 +46,7 @@ impl Node {
     /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
     pub(super) fn accept(&mut self, group: GroupId, message: NewMessage, sender: Sender) {
         let cx = &mut self.cx;
-        let now = cx.time_of_entry();
+        let now = cx.time_of_entry(); // Without extensions, this is `cx.now`.
         let accepted = cx.channels.update(group, |channel| {
             channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)
         });
@@ -62,8 +62,9 @@ impl Node {
 
     /// Distributes an accepted message to everybody except its sender.
     pub(super) fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
+        // Members with a token use the entries extension. All others are plain members.
         let author_has_token = self.send_envelopes(group, &accepted, sender);
-        // The sender is left out (M1.2). A sender with a token is not a plain member.
+        // The sender is left out (M1.2).
         let except = sender.member().filter(|_| !author_has_token);
         if accepted.plain_members > usize::from(except.is_some()) {
             self.cx.out.emit(Output::Broadcast {
@@ -77,6 +78,7 @@ impl Node {
             let (cx, links) = (&mut self.cx, &mut self.peering.links);
             let link = sender.link();
             links.mark_ready(cx, group, &record, link, &accepted.dropped); // S1.2
+            // Extensions
             self.bridges.send(cx, group, &record, sender.bridge());
             self.subscribers.accept(cx, group, &record, link.is_some());
             self.send_to_observers(group, &record, accepted.stamp, accepted.readers);

@@ -100,7 +100,7 @@ impl Links {
         self.by_conn.get_mut(&conn)?.channels.get_mut(&group)
     }
 
-    /// Queues a channel on each link that has joined it, except one, after a change of its state there.
+    /// Applies `change` and queues the channel on each link that has joined it, apart from `except`.
     fn queue_on_links(
         &mut self,
         cx: &Context,

@@ -127,8 +127,8 @@ impl ChannelSync {
         *highest = seq.max(*highest);
     }
 
-    /// Forgets origins that the channel itself has forgotten, once they are as many as the others.
-    /// At worst the other end gets duplicates and drops them.
+    /// Removes origins that the channel has forgotten, once the map is twice the size of the version
+    /// vector. At worst the other end gets duplicates and drops them.
     pub(crate) fn trim_peer_versions(
         &mut self,
         versions: &VersionVector,
@@ -252,7 +252,7 @@ impl ChannelSync {
     }
 
     /// Cost of the retained entries, in bytes.
-    pub(crate) fn retained(&self) -> u64 {
+    pub(crate) fn retained_cost(&self) -> u64 {
         self.retained_cost
     }
 }

@@ -41,7 +41,7 @@ impl Links {
         }
         let elapsed = cx.now.mono.micros_since(link.opened_at);
         let peer_now = link.peer_clock.saturating_add(elapsed);
-        // F1.6: a database passes on what any server gave it.
+        // F1.6: a shared database passes on what any server gave it.
         if label.ts > peer_now.saturating_add(2 * AHEAD_MAX) && !link.node_id.is_backbone() {
             return Err(Closing::Violation(Violation::LinkTime)); // F1.6
         }
@@ -73,7 +73,7 @@ impl Links {
         }
         let reports_losses = link.deletions.is_some();
         let was_lost = self.check_losses(cx, conn, group, &record, reports_losses);
-        let Some(accepted) = accept(cx, group, record) else {
+        let Some(accepted) = accept_from_link(cx, group, record) else {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
@@ -121,9 +121,9 @@ impl Links {
                     sync.note_dropped(&mut cx.out.stats, channel, entry);
                 } else {
                     // A refilled window can evict the same entry again.
-                    link.retained_bytes -= sync.retained();
+                    link.retained_bytes -= sync.retained_cost();
                     sync.retain(entry.clone());
-                    link.retained_bytes += sync.retained();
+                    link.retained_bytes += sync.retained_cost();
                 }
             }
         }
@@ -132,7 +132,7 @@ impl Links {
 
 /// Adds a message to its channel, unless it is a duplicate or was deleted.
 #[inline]
-fn accept(cx: &mut Context, group: GroupId, mut record: Record) -> Option<Accepted> {
+fn accept_from_link(cx: &mut Context, group: GroupId, mut record: Record) -> Option<Accepted> {
     let own = cx.node_id;
     let origins = cx.channels.origin_limit(group, &cx.config);
     cx.channels.update(group, |channel| {

@@ -73,7 +73,7 @@ impl Link {
     fn check(&self, config: &crate::api::PeeringConfig) {
         let (mut kept, mut entries, mut queued) = (0, 0, 0);
         for (group, sync) in &self.channels {
-            kept += sync.retained();
+            kept += sync.retained_cost();
             entries += sync.check(config.origins);
             if let Some(ticket) = &sync.queue_position {
                 queued += 1;

@@ -289,14 +289,11 @@ fn set_peer_versions(
     have: &[(NodeId, u64)],
 ) {
     let (own, most) = (cx.node_id, cx.config.peering.origins + 1);
-    let wants_archive = sync.peer_start.is_some();
-    let has_archive = cx.local_retention(id).is_some_and(|it| it.keeps_older());
+    let keeps_all = sync.needs_unknown_origins(cx, id);
     cx.channels.update(id, |channel| {
-        let may_learn = wants_archive || has_archive && !channel.archive.survey.is_done();
-        // The history has no entries of an origin that the channel does not know, but an archive that
-        // is not surveyed yet may have some.
+        // The history has no entries of an origin that the channel does not know.
         let known = |(origin, _): &&(NodeId, u64)| {
-            may_learn || *origin == own || channel.versions.highest(*origin).is_some()
+            keeps_all || *origin == own || channel.versions.highest(*origin).is_some()
         };
         sync.reset_peer_versions(have.iter().filter(known).take(most).copied());
         // If the other end knows a higher sequence number of this node, numbering continues above it.

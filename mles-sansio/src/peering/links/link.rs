@@ -175,7 +175,7 @@ impl Link {
         let Some(sync) = self.channels.remove(&group) else {
             return false;
         };
-        self.retained_bytes -= sync.retained().min(self.retained_bytes);
+        self.retained_bytes -= sync.retained_cost().min(self.retained_bytes);
         if let Some(ticket) = sync.queue_position {
             self.ready_channels.remove(&ticket);
         }

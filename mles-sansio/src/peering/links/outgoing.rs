@@ -72,7 +72,7 @@ impl Links {
             && let Some(group) = link.next_ready_channel()
         {
             channels += 1;
-            // The frames of a channel may have to follow the parts of a large payload (V10.6).
+            // An extension can hold a channel back behind the parts of a large payload (V10.6).
             if let Some(name) = self.name_unless_held(cx, conn, group) {
                 let start = batch.frames.len();
                 self.write_channel(cx, conn, group, &mut batch);
@@ -114,7 +114,7 @@ impl Links {
         scan.is_some()
     }
 
-    /// Adds the join of a channel, or the replies to joins.
+    /// Adds the join of a channel, or the replies to joins. A join and its reply use the same frame.
     fn write_joins(
         &mut self,
         cx: &mut Context,
@@ -132,7 +132,7 @@ impl Links {
             }
         };
         let Ok(start) = self.prepare_start(cx, (conn, group), is_upper_end) else {
-            return Messages::MustWait; // The join needs an answer from the archive.
+            return Messages::MustWait; // An extension asks the archive first.
         };
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
         let channel = cx.channels.get(group).expect(EXISTS);
@@ -168,7 +168,7 @@ impl Links {
             return;
         }
         if self.write_archived(cx, (conn, group), batch) == Messages::MustWait {
-            return;
+            return; // An extension sends older messages from the archive first.
         }
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
         let rest = link.write_messages(cx, group, batch);
@@ -258,8 +258,8 @@ enum Rest {
 }
 
 impl Link {
-    /// Adds the messages of a channel that the other end lacks, oldest first (S1.5). They fill at most half of the batch, so
-    /// that other channels get their share.
+    /// Adds the messages of a channel that the other end lacks, oldest first (S1.5). They use at
+    /// most half of `BATCH_FRAMES`, so that other channels get their share.
     #[inline]
     fn write_messages(&mut self, cx: &mut Context, group: GroupId, batch: &mut Batch) -> Rest {
         let sync = self.channels.get_mut(&group).expect(EXISTS);
@@ -270,7 +270,7 @@ impl Link {
             batch.put_losses(cx, group, losses); // V5.3
         }
         let share = batch.frames.len() + BATCH_FRAMES / 2;
-        let before = sync.retained();
+        let before = sync.retained_cost();
         let mut rest = Rest::Nothing;
         while let Some(entry) = sync.next_entry(&channel.history) {
             if self.outgoing_parts.postpone(group, &entry)
@@ -298,7 +298,7 @@ impl Link {
             cx.out.stats.link_sent += 1;
             self.sent += 1;
         }
-        self.retained_bytes = self.retained_bytes - before + sync.retained();
+        self.retained_bytes = self.retained_bytes - before + sync.retained_cost();
         sync.trim_peer_versions(&channel.versions, &channel.history, cx.node_id);
         rest
     }

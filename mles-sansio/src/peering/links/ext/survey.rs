@@ -19,6 +19,16 @@ const SURVEY_TIMEOUT: Duration = Duration::from_secs(10);
 /// The join has to wait for the archive.
 pub(crate) struct Surveying;
 
+impl ChannelSync {
+    /// Whether the archive may supply messages of origins that the channel does not know yet.
+    pub(crate) fn needs_unknown_origins(&self, cx: &Context, group: GroupId) -> bool {
+        let has_archive = cx.local_retention(group).is_some_and(|it| it.keeps_older());
+        let channel = cx.channels.get(group);
+        self.peer_start.is_some()
+            || has_archive && channel.is_some_and(|channel| !channel.archive.survey.is_done())
+    }
+}
+
 impl Links {
     /// The `start` for a join or its reply, if the link and the channel have one.
     pub(crate) fn prepare_start(

@@ -154,6 +154,20 @@ fn a_supplier_repeats_only_the_holes_that_it_doubts() {
     assert_eq!(server.take(peer.conn), "a3 a7");
 }
 
+/// V9.6
+#[test]
+fn a_supplier_doubts_the_missing_ids_before_a_loss_of_unknown_messages() {
+    let mut server = archive(&[3, 4, 7], &[]);
+    server.store.unknown_loss = Some(START + 5);
+    let peer = server.link(B, true);
+    server.take(peer.conn);
+    server.tell(peer, get("", &[2, 4].map(hole).join(" ")));
+    let answer = server.envelope_with(peer.conn, "holes");
+    let holes = answer["holes"].as_str().unwrap();
+    assert!(holes.contains(&hole(2)), "{holes}");
+    assert!(!holes.contains(&hole(4)), "{holes}");
+}
+
 /// V9.15
 #[test]
 fn a_vague_hole_gives_way_to_its_places_within_the_suppliers_holes() {

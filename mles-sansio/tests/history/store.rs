@@ -18,6 +18,8 @@ pub(super) struct Store {
     pub(super) holes: Vec<Loss>,
     /// The ends of what has expired.
     pub(super) expired: Vec<Loss>,
+    /// The time of a loss of unknown messages.
+    pub(super) unknown_loss: Option<u64>,
 }
 
 /// No message of these tests looks like an announcement.
@@ -75,6 +77,8 @@ impl Store {
             let hole = |end: &Loss| Hole::new(kind, Some(end.id()), end.ts, u64::MAX);
             rows.holes.extend(ends.iter().map(hole));
         }
+        let unknown = |ts| Hole::new(HoleKind::Missed, None, ts, ts);
+        rows.holes.extend(self.unknown_loss.map(unknown));
         let mut ranges = Vec::from_iter(self.deletions.iter().map(|deletion| deletion.range));
         ranges.sort_unstable();
         for range in ranges {

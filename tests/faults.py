@@ -228,7 +228,8 @@ def prepare(folder: Path) -> tuple[list[Fault], list[str]]:
         faults += more
         solid += rest
     library = source / "lib.rs"
-    library.write_text(library.read_text(encoding="utf-8") + SWITCH, encoding="utf-8")
+    # Warnings about the switches would bury an error of the compiler.
+    library.write_text("#![allow(unused_parens)]\n" + library.read_text(encoding="utf-8") + SWITCH, encoding="utf-8")
     return faults, solid
 
 

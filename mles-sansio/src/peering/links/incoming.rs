@@ -45,6 +45,7 @@ impl Links {
         if label.ts > peer_now.saturating_add(2 * AHEAD_MAX) && !link.node_id.is_backbone() {
             return Err(Closing::Violation(Violation::LinkTime)); // F1.6
         }
+        let was_clock_set = link.was_clock_set(cx.now);
         let group = cx.channels.id(&name);
         let sync = group.and_then(|group| Some((group, link.channels.get_mut(&group)?)));
         // Messages before the reply are ignored (C1.5).
@@ -56,7 +57,7 @@ impl Links {
         cx.out.stats.link_messages += 1;
         if label.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
             // O1.7: this node's clock is the wrong one. The message comes again on the next link.
-            if link.was_clock_set(cx.now) {
+            if was_clock_set {
                 return Err(Closing::Restarting);
             }
             cx.out.stats.link_ahead += 1;

@@ -2,7 +2,7 @@
 
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
-use mles_sansio::{Record, Seed};
+use mles_sansio::{NodeId, Record, Seed};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record};
@@ -172,23 +172,38 @@ fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
     }
 }
 
+/// Whether a client with the second id of an earlier run gets a gap. `lost` is the number of a stored loss.
+fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
+    let mut alone = config(9);
+    alone.peering.key = None;
+    let mut second = Server::disabled(alone.clone());
+    second.world = World::seeded(alone, &Seed([8; 32]));
+    second.step(enable(Retention::Off));
+    if let Some(seq) = lost {
+        second.step(Input::RestoreLoss(Loss::new(ROOM.into(), run, seq, START)));
+    }
+    second.step(Input::RestoreStamps(stored.into()));
+    second.answer(json!({"since": id(run, 2)}))["gap"] == true
+}
+
+/// The sample is from the history file of a server whose ids began with `37458be9ed17`.
+#[test]
+fn a_stored_sample_names_its_run_without_a_fault() {
+    let mut stored = StoredStamps::default();
+    stored.state = "head 1798804526869703 0 \0run 1798804524828971 1798804526869703 185307\0\
+                    intact 0 60771839634711 \0"
+        .into();
+    let run = NodeId(0x3745_8be9_ed17 << 80);
+    assert!(!has_gap_after(run, stored.clone(), Some(1)));
+    assert!(has_gap_after(A, stored, Some(1)));
+}
+
 /// V2.3: the id can be that of an announcement, which no store keeps for long.
 #[test]
 fn an_unknown_id_of_an_earlier_run_is_no_gap_if_the_store_accounts_for_that_run() {
     let first = start(9);
     let run = first.world.node.uid();
-    let has_gap = |stored: StoredStamps, lost: Option<u64>| {
-        let mut alone = config(9);
-        alone.peering.key = None;
-        let mut second = Server::disabled(alone.clone());
-        second.world = World::seeded(alone, &Seed([8; 32]));
-        second.step(enable(Retention::Off));
-        if let Some(seq) = lost {
-            second.step(Input::RestoreLoss(Loss::new(ROOM.into(), run, seq, START)));
-        }
-        second.step(Input::RestoreStamps(stored.into()));
-        second.answer(json!({"since": id(run, 2)}))["gap"] == true
-    };
+    let has_gap = |stored, lost| has_gap_after(run, stored, lost);
     assert!(!has_gap(state(&first), Some(1)));
     assert!(
         has_gap(state(&first), Some(3)),

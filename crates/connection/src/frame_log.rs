@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use mles_common::websocket;
-use mles_sansio::{ConnId, Frames};
+use mles_sansio::{ConnId, Frame, Frames};
 
 /// Payloads of at least this size are referenced: the additional write costs less than a copy.
 const SHARED_MIN: usize = 64 * 1024;
@@ -61,6 +61,23 @@ impl Default for BufferPool {
             limit: POOL_MAX,
         }
     }
+}
+
+/// Encodes a frame for one connection, without a log. The second piece is empty unless the payload is large.
+pub(crate) fn encode(frame: &Frame) -> [Bytes; 2] {
+    let (head, used) = websocket::encode_header(frame.kind, frame.payload.len());
+    if frame.payload.len() < SHARED_MIN {
+        [
+            [&head[..used], &frame.payload].concat().into(),
+            Bytes::new(),
+        ]
+    } else {
+        [Bytes::copy_from_slice(&head[..used]), frame.payload.clone()]
+    }
+}
+
+pub(crate) fn encoded_len(frame: &Frame) -> u64 {
+    (websocket::header_len(frame.payload.len()) + frame.payload.len()) as u64
 }
 
 impl FrameLog {

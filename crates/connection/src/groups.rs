@@ -25,7 +25,7 @@ use mles_common::websocket::{self, ControlPayload};
 
 use self::members::{Group, Membership};
 use self::outbox::{Control, DirectQueue, Ping};
-use crate::frame_log::{BufferPool, FrameLog};
+use crate::frame_log::{self, BufferPool, FrameLog};
 
 mod budget;
 mod members;
@@ -129,16 +129,16 @@ impl Groups {
         let Some(outbox) = self.open_outbox(conn) else {
             return false;
         };
-        let mut encoded = FrameLog::default();
-        let length = encoded.append(frames, None, &mut BufferPool::default());
+        let length = frames.iter().map(frame_log::encoded_len).sum::<u64>();
         // A member is overrun only if its socket is full, as with broadcasts: see `blocked`.
         let waiting = outbox.direct.waiting();
         if outbox.membership.is_none() && waiting > 0 && waiting + length > limit {
             self.overrun(conn);
             return true;
         }
-        encoded.freeze(0);
-        outbox.direct.push(encoded.copy(0, length));
+        outbox
+            .direct
+            .push(frames.iter().flat_map(frame_log::encode));
         self.appended += length;
         false
     }

@@ -230,6 +230,9 @@ fn a_start_without_the_configuration_warns(binary: &Binary) {
     run(binary, &format!("setup localhost --name A {option}"), &[]).assert_code(0);
     let server = Launch::new(binary).home(&home).start();
     server.wait_for_warning(&["requires no key", &option]);
+    let variables = [("XDG_DATA_HOME", home.path().to_str().unwrap())];
+    let notes = run(binary, "--check-config", &variables).stderr.concat();
+    assert!(notes.contains("checks only the defaults"), "{notes}");
 }
 
 fn a_container_publishes_the_port_of_the_link(binary: &Binary) {

@@ -4,7 +4,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use super::shared::terminal::say;
+use super::shared::key_file_location::default_config;
+use super::shared::terminal::{one_line, say};
 use super::shared::unit::Unit;
 
 /// Returns `None` unless this is the service's program, and has no settings of its own to check.
@@ -14,16 +15,15 @@ pub(super) fn run() -> Option<ExitCode> {
     {
         return None;
     }
-    let unit = Unit::read(Path::new("/"))?;
-    let user = unit.words("User").pop()?;
-    let command = unit.words("ExecStart");
-    // Without an option, the check would start itself again.
-    let [program, _, ..] = &command[..] else {
+    let Some(Service {
+        unit,
+        user,
+        command,
+    }) = own_service()
+    else {
+        note_unchecked_file();
         return None;
     };
-    if Path::new(program).canonicalize().ok()? != std::env::current_exe().ok()? {
-        return None;
-    }
     if !rustix::process::geteuid().is_root() {
         say("note: this checks only the defaults; to check the service, use sudo");
         return None;
@@ -36,6 +36,40 @@ pub(super) fn run() -> Option<ExitCode> {
         say(&format!("error: can't check the service: {why}"));
         ExitCode::from(2)
     }))
+}
+
+struct Service {
+    unit: Unit,
+    user: String,
+    command: Vec<String>,
+}
+
+/// The installed service, if it runs this program.
+fn own_service() -> Option<Service> {
+    let unit = Unit::read(Path::new("/"))?;
+    let user = unit.words("User").pop()?;
+    let command = unit.words("ExecStart");
+    // Without an option, the check would start itself again.
+    let [program, _, ..] = &command[..] else {
+        return None;
+    };
+    let is_own = Path::new(program).canonicalize().ok()? == std::env::current_exe().ok()?;
+    is_own.then_some(Service {
+        unit,
+        user,
+        command,
+    })
+}
+
+/// Other commands find the file of `mles setup` by themselves, but the server does not.
+fn note_unchecked_file() {
+    if let Some(file) = default_config(&|name| std::env::var_os(name)).filter(|file| file.exists())
+    {
+        let file = one_line(&file.to_string_lossy());
+        say(&format!(
+            "note: this checks only the defaults; to check your settings, add --config '{file}'"
+        ));
+    }
 }
 
 fn check(unit: &Unit, user: &str, command: &[String]) -> Result<ExitCode, String> {

@@ -1,5 +1,6 @@
 //! `mles status`
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use jiff::Timestamp;
@@ -197,10 +198,10 @@ fn backup(backup: &BackupStatus) -> String {
     } else {
         ""
     };
-    let schedule = if backup.daily.is_some() {
-        "daily"
-    } else {
-        "no daily backup"
+    let schedule = match &backup.daily {
+        Some(directory) if Path::new(folder).starts_with(directory) => "daily".to_owned(),
+        Some(directory) => format!("daily in {directory}"),
+        None => "no daily backup".to_owned(),
     };
     format!("{age} ago in {folder}{disk}; {schedule}")
 }

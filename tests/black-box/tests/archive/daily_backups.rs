@@ -69,6 +69,9 @@ fn daily_backups_remove_only_their_own_and_notice_a_missing_disk(binary: &Binary
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 7 + 1 + 2 + 1);
     assert!(manual.exists() && foreign.exists());
     assert_status(&machine, false, "; daily");
+    machine.back_up(&disk.path().join("elsewhere"));
+    let schedule = format!("; daily in {}", directory.display());
+    assert_status(&machine, false, &schedule);
 
     let away = disk.path().join("away");
     fs::rename(&directory, &away).unwrap();

@@ -198,8 +198,9 @@ fn remove(name: &str, settings: &Settings, server: Option<&Client>) -> Result<bo
         ));
     }
     say(
-        "The replica's disk still contains the messages, the certificate and all users' keys. If you can't erase it, \
-         replace the certificate, invite the other replicas again, and give each user a new key:",
+        "Unless that replica has become this server, erase its disk, which still contains the messages, the certificate \
+         and all users' keys. If you can't, replace the certificate, invite the other replicas again, and give each \
+         user a new key:",
     );
     say(&format!("    {}", hint::command("invite WHO --replace")));
     Ok(is_cut_off)

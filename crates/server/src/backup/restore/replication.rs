@@ -28,7 +28,11 @@ impl Restore<'_> {
             }
             swap.set_aside(copy::path(history_file));
             swap.set_aside(Access::path(history_file));
-            report.notes.push("This replica is now the main server, so point the main server's address to this machine.".to_owned());
+            report.notes.push(
+                "This replica is now the main server, so point the main server's address to this machine. It is still \
+                 listed as a replica, until you run 'mles replica remove' with its name."
+                    .to_owned(),
+            );
         }
         let receipts = self.data_directory.join(receipts::FILE);
         if receipts.exists() && self.may_overwrite_copies() {

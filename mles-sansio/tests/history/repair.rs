@@ -156,9 +156,9 @@ fn a_supplier_repeats_only_the_holes_that_it_doubts() {
 
 /// V9.6
 #[test]
-fn a_supplier_doubts_the_missing_ids_before_a_loss_of_unknown_messages() {
-    let mut server = archive(&[3, 4, 7], &[]);
-    server.store.unknown_loss = Some(START + 5);
+fn a_supplier_with_a_later_unknown_loss_fills_only_the_holes_whose_end_it_has() {
+    let mut server = archive(&[1, 4, 7], &[]);
+    server.store.unknown_loss = Some(START + 9);
     let peer = server.link(B, true);
     server.take(peer.conn);
     server.tell(peer, get("", &[2, 4].map(hole).join(" ")));

@@ -222,8 +222,7 @@ impl Groups {
         };
         let membership = outbox.membership.as_ref();
         let log = membership.map(|membership| &self.groups[membership.group_index].log);
-        let boundary = outbox.is_between_units(log);
-        if boundary {
+        if outbox.control.is_due() && outbox.is_between_units(log) {
             outbox.control.start();
         }
         if !outbox.control.leaving.rest().is_empty() {
@@ -238,10 +237,11 @@ impl Groups {
             return &[];
         };
         let mut until = log.end();
-        if due || !boundary && membership.cursor < membership.own_units_end {
+        if due || membership.cursor < membership.own_units_end {
             until = log.unit_end(membership.cursor);
-        } else if membership.cursor < membership.own_units_end {
-            (membership.cursor, until) = log.next_run(membership.cursor, conn);
+            if !due && until == membership.cursor {
+                (membership.cursor, until) = log.next_run(membership.cursor, conn);
+            }
         }
         log.slice(membership.cursor, until)
     }

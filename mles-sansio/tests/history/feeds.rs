@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{Input, Progress, answer_feed};
+use mles_sansio::history::{Archived, Input, Progress, Retention, answer_feed};
 use mles_sansio::{Key, auth};
 use serde_json::json;
 
-use super::harness::{A, B, C, Server, erase, record, rule};
+use super::harness::{A, B, C, HOUR, Server, config, erase, record, rule};
 use super::repair::hole_at;
 use super::store::ROOM;
 
@@ -96,6 +96,30 @@ fn resume_from_archive(loses_third: bool) -> String {
 fn a_feed_resumes_from_the_archive() {
     assert_eq!(resume_from_archive(false), "m2 m3 m4 m5");
     assert_eq!(resume_from_archive(true), "gap m2 m4 m5");
+}
+
+/// V4.2
+#[test]
+fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
+    for (has_late, expected) in [(false, "m2 m3 m4 m5"), (true, "gap m2 m3 m4 m5")] {
+        let mut server = Server::with(config(2), Retention::For(HOUR));
+        server.step(Input::RestoreStamps(Box::default()));
+        server.step(Input::EnableFeeds);
+        server.wait(2 * HOUR);
+        let first = server.join(json!({"feed": true, "watch": 0}));
+        let posted = server.post("m1 m2 m3 m4 m5");
+        let cursor = server.envelope_with(first, "at")["cursor"].take();
+        let mut rows = server.store.rich_rows();
+        rows.late = has_late.then(|| Archived::from(record(B, 1, 1)).stamped(posted[0].ts + 1));
+        server.hold_fetches();
+        let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
+        let archive = [(ROOM.into(), rows)];
+        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+            let Ok(fetched) = answer_feed(&archive, &fetch, Progress::End);
+            server.deliver(fetched);
+        }
+        assert_eq!(server.take(resumed), expected);
+    }
 }
 
 /// V8.5

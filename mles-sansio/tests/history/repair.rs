@@ -336,6 +336,18 @@ fn an_archive_of_latest_messages_does_not_fill_a_vague_hole() {
     assert!(holes.as_str().unwrap().contains(&hole(6)), "{holes}");
 }
 
+/// V9.17
+#[test]
+fn a_removed_message_returns_only_if_the_size_limit_was_raised() {
+    for (has_been_full, expected) in [(true, "a3"), (false, "a2 a3")] {
+        let mut server = archive(&[3], &[]);
+        server.store.expired.push(hole_at(&record(A, 2, 2)));
+        server.store.has_been_full = has_been_full;
+        supply(&mut server, &record(A, 2, 2));
+        assert_eq!(stored(&server), expected);
+    }
+}
+
 /// Links the peer B, which supplies one copy.
 fn supply(server: &mut Server, copy: &Record) {
     let (peer, _) = asking(server);

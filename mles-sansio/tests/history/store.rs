@@ -1,7 +1,11 @@
 //! A store with an archive, for one channel.
 
+use std::convert::Infallible;
+use std::ops::ControlFlow;
+
 use mles_sansio::history::{
-    self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, Tombstone,
+    self, Archived, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Position,
+    Progress, Rows, Scan, Tombstone,
 };
 use mles_sansio::{EntryId, Frame, Input, NodeId, Output, Record};
 
@@ -20,6 +24,61 @@ pub(super) struct Store {
     pub(super) expired: Vec<Loss>,
     /// The time of a loss of unknown messages.
     pub(super) unknown_loss: Option<u64>,
+    /// Whether the archive has reached its size limit.
+    pub(super) has_been_full: bool,
+}
+
+/// An archive with two features that [`MemoryRows`] lacks.
+pub(super) struct RichRows {
+    pub(super) plain: MemoryRows,
+    /// A message whose stamp is above its date.
+    pub(super) late: Option<Archived>,
+    pub(super) has_been_full: bool,
+}
+
+type Visit<'a, T> = &'a mut dyn FnMut(T) -> ControlFlow<()>;
+
+impl Rows for RichRows {
+    type Error = Infallible;
+
+    fn scan(&self, scan: Scan, visit: Visit<'_, Archived>) -> Result<(), Infallible> {
+        self.plain.scan(scan, visit)
+    }
+
+    fn scan_late(
+        &self,
+        scan: Scan,
+        floor: u64,
+        visit: Visit<'_, Archived>,
+    ) -> Result<(), Infallible> {
+        if let Some(late) = self.late.as_ref().filter(|late| late.record.ts >= floor) {
+            let position = Position::new(late.stamp(), late.record.id());
+            if position == scan.from || (position < scan.from) == scan.is_backward {
+                _ = visit(late.clone());
+            }
+        }
+        Ok(())
+    }
+
+    fn holes(&self) -> Result<Vec<Hole>, Infallible> {
+        self.plain.holes()
+    }
+
+    fn origin(&self, server: u64) -> Result<NodeId, Infallible> {
+        self.plain.origin(server)
+    }
+
+    fn created(&self) -> Result<u64, Infallible> {
+        self.plain.created()
+    }
+
+    fn tombstones(&self, from: EntryId, visit: Visit<'_, Tombstone>) -> Result<(), Infallible> {
+        self.plain.tombstones(from, visit)
+    }
+
+    fn has_been_full(&self) -> Result<bool, Infallible> {
+        Ok(self.has_been_full)
+    }
 }
 
 /// No message of these tests looks like an announcement.
@@ -92,9 +151,17 @@ impl Store {
         rows
     }
 
+    pub(super) fn rich_rows(&self) -> RichRows {
+        RichRows {
+            plain: self.rows(),
+            late: None,
+            has_been_full: self.has_been_full,
+        }
+    }
+
     pub(super) fn copy(&mut self, copies: Copies) -> history::Input {
         let id = copies.id;
-        let Ok(merge) = copies.merge(&self.rows());
+        let Ok(merge) = copies.merge(&self.rich_rows());
         self.records
             .extend(merge.messages.iter().map(|message| message.record.clone()));
         self.holes.retain(|hole| !merge.filled.contains(&hole.id()));

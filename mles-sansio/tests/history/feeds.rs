@@ -98,7 +98,7 @@ fn a_feed_resumes_from_the_archive() {
     assert_eq!(resume_from_archive(true), "gap m2 m4 m5");
 }
 
-/// V4.2
+/// V4.2, Z3.2
 #[test]
 fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
     for (has_late, expected) in [(false, "m2 m3 m4 m5"), (true, "gap m2 m3 m4 m5")] {

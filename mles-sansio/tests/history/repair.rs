@@ -191,6 +191,18 @@ fn a_vague_hole_gives_way_to_its_places_within_the_suppliers_holes() {
 
 /// V9.16
 #[test]
+fn an_answer_fills_no_hole_beyond_its_span() {
+    let mut server = archive(&[1, 3, 7], &[2, 6]);
+    let (peer, _) = asking(&mut server);
+    let mut answer = copies(0, "", "");
+    answer["last"] = "00000000000a.3".into();
+    server.tell(peer, answer);
+    let holes = server.store.holes.iter().map(|hole| hole.seq);
+    assert_eq!(Vec::from_iter(holes), [6]);
+}
+
+/// V9.16
+#[test]
 fn an_asker_takes_only_the_holes_that_it_doubts() {
     let mut server = archive(&[1, 3, 7], &[6]);
     let (peer, _) = asking(&mut server);

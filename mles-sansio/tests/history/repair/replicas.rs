@@ -160,6 +160,17 @@ fn a_report_names_what_the_archive_cannot_hold() {
     }
 }
 
+/// V10.5
+#[test]
+fn a_supplier_lists_the_payloads_that_exceed_the_size_of_the_request() {
+    let (mut server, peer) = with_replica(Retention::Forever);
+    let mut large = record(A, 1, 1);
+    large.entry.frame = Frame::text("x".repeat(100));
+    server.store.records.extend([large, record(A, 2, 2)]);
+    let answer = exchange(&mut server, peer, get("", ""));
+    assert_eq!(answer["withheld"], "00000000000a.1.100");
+}
+
 /// V10.6
 #[test]
 fn another_channel_overtakes_a_large_payload_and_its_own_channel_does_not() {

@@ -69,7 +69,10 @@ fn daily_backups_remove_only_their_own_and_notice_a_missing_disk(binary: &Binary
     assert_eq!(fs::read_dir(&directory).unwrap().count(), 7 + 1 + 2 + 1);
     assert!(manual.exists() && foreign.exists());
     let lines = machine.run("status").stdout;
-    assert!(lines.iter().any(|line| line.ends_with("; daily")));
+    assert!(
+        lines.iter().any(|line| line.ends_with("; daily")),
+        "{lines:#?}"
+    );
     machine.back_up(&disk.path().join("elsewhere"));
     let schedule = format!("; daily in {}", directory.display());
     assert_status(&machine, false, &schedule);

@@ -53,7 +53,7 @@ impl Threads {
             if let Some(tap) = tap.as_mut() {
                 tap.observe(&main.node, now);
             }
-            main.iterate(now, |next| outputs.push(next))
+            main.handle_inbox(now, |next| outputs.push(next))
         }) {
             lock(&self.effects).extend(effects);
         }

@@ -105,7 +105,7 @@ pub fn start(
 
 impl MainLoop {
     /// Handles the messages in the inbox, as one iteration of a runtime does. Returns `None` if there were none.
-    pub fn iterate(
+    pub fn handle_inbox(
         &mut self,
         now: Now,
         mut execute: impl FnMut(Output),

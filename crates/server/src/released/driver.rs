@@ -26,6 +26,19 @@ impl<'a> Driver<'a> {
     }
 }
 
+#[cfg(feature = "history")]
+#[doc(hidden)]
+impl crate::history::stepped::MainLoop {
+    /// An older form of [`handle_inbox`](Self::handle_inbox).
+    pub fn iterate(
+        &mut self,
+        now: Now,
+        execute: impl FnMut(Instruction),
+    ) -> Option<Vec<crate::SideEffect>> {
+        self.handle_inbox(now, converting(execute))
+    }
+}
+
 fn converting(mut execute: impl FnMut(Instruction)) -> impl FnMut(Output) {
     move |output| match Action::try_from(output) {
         Ok(action) => execute(action.into()),

@@ -12,6 +12,7 @@ use mles_common::websocket::{self, ControlPayload};
 use mles_sansio::Frame;
 
 use crate::byte_queue::ByteQueue;
+use crate::frame_log::encoded_len;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Ping {
@@ -279,7 +280,7 @@ impl Replay {
     fn advance(&mut self, taken: usize) -> bool {
         self.offset += taken;
         while let Some(frame) = self.frames.get(self.index) {
-            let whole = websocket::header_len(frame.payload.len()) + frame.payload.len();
+            let whole = encoded_len(frame) as usize;
             if self.offset < whole {
                 return false;
             }

@@ -23,16 +23,16 @@ pub(super) fn lines(copy: &CopyStatus) -> Vec<(&'static str, String)> {
     };
     vec![
         (label, heading),
-        ("  its copy", coverage(there, copy.is_linked)),
-        ("  our copy", coverage(here, copy.is_linked)),
+        ("  its copy", coverage(there, "our", copy.is_linked)),
+        ("  our copy", coverage(here, "its", copy.is_linked)),
     ]
 }
 
-fn coverage(coverage: &CoverageStatus, is_linked: bool) -> String {
+fn coverage(coverage: &CoverageStatus, whose: &str, is_linked: bool) -> String {
     let Some(until) = &coverage.until else {
         return "not confirmed yet".to_owned();
     };
-    let mut text = format!("everything up to {}", time(until));
+    let mut text = format!("has all {whose} messages up to {}", time(until));
     if coverage.lacking > 0 {
         text += &format!(", except in {}", counted(coverage.lacking, "channel"));
     }

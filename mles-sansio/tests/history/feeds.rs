@@ -98,6 +98,23 @@ fn a_feed_resumes_from_the_archive() {
     assert_eq!(resume_from_archive(true), "gap m2 m4 m5");
 }
 
+/// Z3.4
+#[test]
+fn a_feed_needs_no_archive_if_the_window_suffices_or_its_watch_is_small() {
+    for (limit, watch, expected) in [(9, 10_000, "m2 m3 m4 m5"), (2, 9_999, "gap m4 m5")] {
+        let mut server = Server::kept(limit);
+        server.step(Input::RestoreStamps(Box::default()));
+        server.step(Input::EnableFeeds);
+        server.wait(HOUR);
+        let first = server.join(json!({"feed": true, "watch": 0}));
+        server.post("m1 m2 m3 m4 m5");
+        let cursor = server.envelope_with(first, "at")["cursor"].take();
+        server.hold_fetches();
+        let resumed = server.join(json!({"feed": true, "watch": watch, "cursor": cursor}));
+        assert_eq!(server.take(resumed), expected);
+    }
+}
+
 /// V4.2, Z3.2
 #[test]
 fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {

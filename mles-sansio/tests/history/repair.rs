@@ -1,5 +1,6 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
+use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Retention, TrustedTime};
 use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
@@ -375,6 +376,27 @@ fn a_copy_counts_for_its_sender_although_the_window_lacks_it() {
     own.sent = Sent::parse(&format!("{:016x}.7", envelope::sender(TOKEN)));
     supply(&mut server, &own);
     assert_eq!(server.answer(json!({}))["accepted"], 7);
+}
+
+/// Z3.6
+#[test]
+fn a_feed_hears_of_a_copy_although_it_has_heard_of_the_hole() {
+    let mut server = archive(&[], &[]);
+    server.step(Input::RestoreStamps(Box::default()));
+    let (other, lost) = (server.joined_link(C), record(A, 1, 1));
+    server.report_lost(other, &lost);
+    server.wait(SECOND / 2);
+    server.post("m1");
+    let resume = |server: &mut Server, cursor: Value| {
+        let feed = server.join(json!({"feed": true, "watch": 99, "cursor": cursor}));
+        let confirmed = server.envelope_with(feed, "feed")["cursor"].take();
+        (server.take(feed), confirmed)
+    };
+    let (_, cursor) = resume(&mut server, Cursor::at_time(0).to_string().into());
+    assert_eq!(resume(&mut server, cursor.clone()).0, "");
+    supply(&mut server, &lost);
+    assert_eq!(stored(&server), "a1 m1");
+    assert_eq!(resume(&mut server, cursor).0, "gap");
 }
 
 /// V4.4

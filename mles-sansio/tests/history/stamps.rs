@@ -137,6 +137,15 @@ fn a_cursor_that_is_newer_than_the_store_causes_a_notice() {
     }
 }
 
+/// Z3.6: on this server, a message with an earlier date may have arrived after the cursor's message.
+#[test]
+fn a_cursor_of_an_unknown_run_also_replays_earlier_dates() {
+    let mut first = start(9);
+    let cursors = forward(&mut first, &messages());
+    let mut second = restart(&first, 2, StoredStamps::default());
+    assert_eq!(resume(&mut second, &cursors[1]).0, "gap a1 b1");
+}
+
 /// Z3.6
 #[test]
 fn an_older_loss_of_a_peer_and_a_failed_store_each_cause_one_notice() {

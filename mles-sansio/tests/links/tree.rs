@@ -136,3 +136,20 @@ fn dials_resume_if_the_turning_link_or_the_upstream_is_lost() {
         assert!(node.wait(20 * SECOND).contains(&dial), "link {lost}");
     }
 }
+
+#[test]
+fn a_scheduled_probe_waits_for_a_turn_that_keeps_the_root() {
+    // G1.6
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[]);
+    node.link_below(2, B);
+    let peers = vec![PeerId(1), PeerId(2)];
+    let mut outputs = node.event(Event::Peers { peers });
+    let below_a = format!(r#"{{"uid":"{B}","peer":true,"path":["{A}"],"turn":true}}"#);
+    outputs.extend(node.receive(2, &below_a));
+    outputs.extend(node.wait(5 * SECOND));
+    let is_dial = |output: &Output| matches!(output, Output::Dial { .. });
+    assert!(!outputs.iter().any(is_dial));
+    node.receive(1, &turn(A));
+    assert!(node.wait(5 * SECOND).iter().any(is_dial));
+}

@@ -51,11 +51,35 @@ fn first_round(server: &mut Server, peer: Peer, answer: Value) -> Value {
 
 /// V10.1
 #[test]
-fn two_servers_that_are_no_replicas_exchange_no_reports() {
-    let (mut server, _) = with_replica(Retention::Forever);
-    let peer = server.link_with(C, json!({"replica": false}));
-    assert_eq!(exchange(&mut server, peer, report(0.into())), Value::Null);
-    assert_eq!(server.closed[&peer.conn], 4012);
+fn the_frames_for_replicas_are_invalid_between_other_servers() {
+    for frame in [
+        report(0.into()),
+        json!({"repair": "changes", "after": ""}),
+        json!({"repair": "part", "size": 4}),
+        json!({"repair": "assemble"}),
+    ] {
+        let (mut server, _) = with_replica(Retention::Forever);
+        let peer = server.link_with(C, json!({"replica": false}));
+        assert_eq!(exchange(&mut server, peer, frame), Value::Null);
+        assert_eq!(server.closed[&peer.conn], 4012);
+    }
+}
+
+/// V10.5
+#[test]
+fn only_an_answer_to_a_replica_about_a_channel_names_the_retention() {
+    let (mut server, replica) = with_replica(Retention::For(HOUR));
+    let other = server.link_with(C, json!({"replica": false}));
+    let names = json!({"repair": "names", "after": ""});
+    for (peer, request, keep) in [
+        (replica, get("", ""), Some(Retention::For(HOUR))),
+        (replica, names, None),
+        (other, get("", ""), None),
+    ] {
+        let answer = exchange(&mut server, peer, request);
+        assert!(answer["repair"].is_string());
+        assert_eq!(answer["keep"].as_str().and_then(Retention::parse), keep);
+    }
 }
 
 /// V10.2, V10.4
@@ -189,6 +213,10 @@ fn another_channel_overtakes_a_large_payload_and_its_own_channel_does_not() {
     server.stalled.clear();
     server.step(replayed(peer.conn));
     let frames = server.take_frames(peer.conn);
+    let is_assemble = |frame: &Frame| split(frame).0["repair"] == "assemble";
+    let assemble = frames.iter().position(is_assemble).expect("an assemble");
+    assert_eq!(split(&frames[assemble + 1]).0["channel"], ROOM);
+    assert_eq!(text_of(&frames[assemble + 2]), "");
     let payloads = frames
         .iter()
         .map(text_of)
@@ -197,6 +225,17 @@ fn another_channel_overtakes_a_large_payload_and_its_own_channel_does_not() {
         Vec::from_iter(payloads).join(" ").replace(&part, "part"),
         "part fire part end  caption"
     );
+}
+
+/// F1.5, V10.6
+#[test]
+fn a_part_of_a_payload_above_the_limit_ends_the_link() {
+    for (excess, code) in [(0, None), (1, Some(4012))] {
+        let (mut server, peer) = with_replica(Retention::Forever);
+        let size = server.world.node.config().peering.max_payload + excess;
+        server.tell(peer, json!({"repair": "part", "size": size}));
+        assert_eq!(server.closed.get(&peer.conn).copied(), code);
+    }
 }
 
 /// V10.6

@@ -87,6 +87,20 @@ fn a_copy_from_one_peer_starts_a_comparison_with_another() {
     assert_eq!(server.envelope_with(other.conn, "digest")["of"], ROOM);
 }
 
+/// V9.11
+#[test]
+fn a_new_hole_starts_a_comparison_of_its_channel() {
+    let mut server = archive(&[1], &[]);
+    let (other, peer) = (server.link(C, true), server.joined_link(B));
+    server.wait(SECOND);
+    server.tell(other, json!({"repair": "channels", "channels": []}));
+    server.wait(2 * SECOND);
+    assert!(server.envelopes_with(other.conn, "digest").is_empty());
+    server.report_lost(peer, &record(A, 2, 2));
+    server.wait(2 * SECOND);
+    assert_eq!(server.envelope_with(other.conn, "digest")["of"], ROOM);
+}
+
 /// V9.12
 #[test]
 fn a_message_that_was_reported_as_lost_is_offered_to_its_sender() {
@@ -97,10 +111,28 @@ fn a_message_that_was_reported_as_lost_is_offered_to_its_sender() {
         let frames = server.envelopes_with(peer.conn, "repair");
         frames.iter().any(|fields| fields["repair"] == "offer")
     };
+    server.forward(peer, &record(B, 1, 1));
     server.report_lost(peer, &late);
     assert!(!has_offered(&mut server));
     server.forward(peer, &late);
     assert!(has_offered(&mut server));
+}
+
+/// V9.12
+#[test]
+fn an_offer_is_repeated_once_the_peer_has_begun_to_compare_all_channels() {
+    let mut server = archive(&[], &[]);
+    let peer = server.link(B, true);
+    let offers_next_message = |server: &mut Server| {
+        server.take(peer.conn);
+        server.post("m");
+        sent(server, peer)["repair"] == "offer"
+    };
+    assert!(offers_next_message(&mut server));
+    for (after, is_repeated) in [("later", false), ("", true)] {
+        server.tell(peer, json!({"repair": "names", "after": after}));
+        assert_eq!(offers_next_message(&mut server), is_repeated);
+    }
 }
 
 /// V9.3

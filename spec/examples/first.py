@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A Mles server to begin with: people can talk, and who comes later reads what was said. README.md says how to go on."""
+"""A first Mles server: it forwards messages, and replays them to new members. README.md describes the next steps."""
 
 import argparse
 import asyncio
@@ -7,7 +7,7 @@ import json
 import ssl
 from collections import deque
 
-from websockets import State, Subprotocol
+from websockets import ConnectionClosed, State, Subprotocol
 from websockets.asyncio.server import ServerConnection, broadcast, serve
 
 
@@ -27,7 +27,10 @@ channels: dict[str, Channel] = {}
 
 
 async def session(client: ServerConnection) -> None:
-    header = json.loads(await client.recv())  # the first frame (H1.1)
+    try:
+        header = json.loads(await client.recv())  # the first frame (H1.1)
+    except ConnectionClosed:
+        return
     uid, name = header["uid"], header["channel"]
     channel = channels.setdefault(name, Channel())
     if uid in channel.members and channel.members[uid].state is State.OPEN:
@@ -39,6 +42,8 @@ async def session(client: ServerConnection) -> None:
     try:
         async for frame in client:
             channel.accept(client, frame)
+    except ConnectionClosed:
+        pass  # The client has left without a close frame.
     finally:
         if channel.members[uid] is client:
             del channel.members[uid]

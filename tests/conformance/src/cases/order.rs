@@ -63,7 +63,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "header",
         goal: Interoperable,
-        title: "Take the first frame for the header",
+        title: "Read the header in the first frame",
         cases: "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order \
                 H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth H1.6 \
                 H1.1/control-frames-first H1.1/fragmented H1.1/fragmented-within-a-character H2.1/size-4096 \
@@ -73,21 +73,21 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "talk",
         goal: Interoperable,
-        title: "Pass on what members say",
+        title: "Forward messages",
         cases: "M1.1 M1.2 M1.8 M1.3 M1.7/live M1.7/in-fragments M1.7/client-empty M1.5/reassembled \
                 M1.5/only-when-complete H2.3/in-one-write M2.1/not-distributed M2.2 M2.3/unasked",
     },
     Step {
         name: "history",
         goal: Interoperable,
-        title: "Keep a history, and give it to who joins",
-        cases: "M1.4 J2.1 J2.2 J2.3/join-while-others-send M3.2 M1.7/stored M2.1/not-stored L1.3 M3.3/newest-messages \
-                M3.4",
+        title: "Keep a history, and replay it to new members",
+        cases: "J2.1/oldest-first M1.4 J2.1 J2.2 J2.3/join-while-others-send M3.2 M1.7/stored M2.1/not-stored L1.3 \
+                M3.3/newest-messages M3.4",
     },
     Step {
         name: "announce",
         goal: Interoperable,
-        title: "Announce who joins",
+        title: "Announce new members",
         cases: "J3.3 J3.4 J3.1 J3.2 J3.5 J2.5 A3.1/not-sent J3.6 J3.7 J3.8 J3.9 M3.3/newest-announcements",
     },
     Step {
@@ -99,7 +99,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "names",
         goal: Interoperable,
-        title: "Have one member of each name",
+        title: "Allow one member for each uid",
         cases: "J1.1 J1.8",
     },
     Step {
@@ -118,7 +118,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "probe",
         goal: Interoperable,
-        title: "Ping the member whose name somebody else wants",
+        title: "Ping a member when another client wants its uid",
         cases: "J1.2 J1.3 J1.6 J1.7 J1.5 J1.10 H2.3/behind-the-wait J1.4/message",
     },
     Step {
@@ -142,21 +142,21 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "close",
         goal: Complete,
-        title: "Close with the code and a reason that fit",
+        title: "Close with the right code and a reason",
         cases: "X1.3 X1.1 X1.5/nothing-follows X2.2 X2.3 X2.4 L1.1/closed-by-the-server J1.8/closed-by-the-server \
                 J1.6/violation X1.6/behind-a-refused-header A9",
     },
     Step {
         name: "timers",
         goal: Complete,
-        title: "Notice who is gone",
+        title: "Detect silent clients",
         cases: "H3.1 H3.2 K1.1 K1.5 K1.2 K1.4 K2.1 X1.1/4003-no-header X1.3/4003-no-header X1.1/4005-silence \
                 X1.3/4005-silence",
     },
     Step {
         name: "slow",
         goal: Interoperable,
-        title: "Let nobody wait for who does not read",
+        title: "Keep slow readers from delaying others",
         cases: "L2 J2.3 J2.4 L3.1/has-a-bound L3.6/larger-than-the-outbox",
     },
     Step {
@@ -168,7 +168,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "library",
         goal: Complete,
-        title: "Do what a WebSocket library does otherwise",
+        title: "Handle the details in which WebSocket libraries differ",
         cases: "X1.4 M2.4 H2.3 M1.5 M4.4 X1.16 T1.3 T1.1 X1.14 X1.13 H2.1/declared H2.1/declared-fragments \
                 H1.11/size-before-type H1.11/size-before-json H2.2 J1.2/nothing-processed J1.4 J1.9 M2.3 M1.6 M4.2 M4.5 \
                 M4.6 L1.1/nothing-behind-a-close-frame L2.6 L3 K1.3 K1.4/lagging K1.5/signs-of-life X1.5 X1.6 X1.7 \
@@ -195,7 +195,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "entries",
         goal: Interoperable,
-        title: "Tell who asks the sender, time and id of each entry",
+        title: "Send the sender, time and id of each entry on request",
         cases: "E1.1 E1.2 E1.5 E1.3 E1.4 E3.1 E1 E3 E2 E4",
     },
     Step {

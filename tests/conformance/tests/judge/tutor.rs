@@ -168,7 +168,7 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     first("--first --json report")
         .exits(1)
         .has("✓ Open a WebSocket over TLS")
-        .has("✗ Pass on what members say")
+        .has("✗ Forward messages")
         .has("✗ M1.2/not-to-the-sender")
         .has("The server MUST NOT send a message back to the session that sent it.")
         .has("  expected  ")

@@ -57,7 +57,10 @@ impl Screen {
             _ => Status::Pass,
         };
         let (status, told) = match (walk.stopped, known) {
-            (Some(nth), _) => (walk.verdicts[nth].status(), "here it stops".to_owned()),
+            (Some(nth), _) => (
+                walk.verdicts[nth].status(),
+                "stopped at the case below".to_owned(),
+            ),
             (None, 0) => (status, cases),
             (None, _) => (status, format!("{cases}, {failures}")),
         };

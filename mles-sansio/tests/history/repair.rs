@@ -386,7 +386,8 @@ fn a_feed_hears_of_a_copy_although_it_has_heard_of_the_hole() {
     let (other, lost) = (server.joined_link(C), record(A, 1, 1));
     server.report_lost(other, &lost);
     server.wait(SECOND / 2);
-    server.post("m1");
+    // The window is full, so the copy stays in the archive.
+    server.post(&["m"; 12].join(" "));
     let resume = |server: &mut Server, cursor: Value| {
         let feed = server.join(json!({"feed": true, "watch": 99, "cursor": cursor}));
         let confirmed = server.envelope_with(feed, "feed")["cursor"].take();
@@ -395,7 +396,7 @@ fn a_feed_hears_of_a_copy_although_it_has_heard_of_the_hole() {
     let (_, cursor) = resume(&mut server, Cursor::at_time(0).to_string().into());
     assert_eq!(resume(&mut server, cursor.clone()).0, "");
     supply(&mut server, &lost);
-    assert_eq!(stored(&server), "a1 m1");
+    assert!(stored(&server).starts_with("a1 m"));
     assert_eq!(resume(&mut server, cursor).0, "gap");
 }
 

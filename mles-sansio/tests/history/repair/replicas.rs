@@ -1,5 +1,7 @@
 //! A server and its replica confirm what they have of each other (`spec/replicas.md`).
 
+use mles_sansio::access::Channels;
+use mles_sansio::history::Retentions;
 use mles_sansio::internal::protection::{Lack, Protection, protections};
 use mles_sansio::publish::Caller;
 use mles_sansio::{DialFault, Frame, Output, PeerId};
@@ -69,6 +71,8 @@ fn the_frames_for_replicas_are_invalid_between_other_servers() {
 #[test]
 fn only_an_answer_to_a_replica_about_a_channel_names_the_retention() {
     let (mut server, replica) = with_replica(Retention::For(HOUR));
+    let all_channels = vec![(Channels::Prefix("".into()), Retention::For(HOUR))];
+    server.step(Input::Enable(Retentions::new(all_channels).into()));
     let other = server.link_with(C, json!({"replica": false}));
     let names = json!({"repair": "names", "after": ""});
     for (peer, request, keep) in [

@@ -201,7 +201,7 @@ pub const STEPS: &[Step] = &[
     Step {
         name: "access",
         goal: Interoperable,
-        title: "Give each key its own rights",
+        title: "Give each key its own permissions",
         cases: "A4 A5 A6 A8",
     },
     Step {

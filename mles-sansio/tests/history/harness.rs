@@ -41,6 +41,8 @@ pub(super) struct Server {
     /// Connections that take no replay and answer no ping.
     pub(super) stalled: BTreeSet<u64>,
     pub(super) closed: BTreeMap<u64, u16>,
+    /// Whether the test stores the copies of repair itself.
+    pub(super) holds_copies: bool,
     received: BTreeMap<u64, Vec<Frame>>,
     groups: BTreeMap<u64, GroupId>,
     conns: u64,
@@ -120,6 +122,7 @@ impl Server {
             held: None,
             stalled: BTreeSet::new(),
             closed: BTreeMap::new(),
+            holds_copies: false,
             received: BTreeMap::new(),
             groups: BTreeMap::new(),
             conns: 0,
@@ -170,7 +173,7 @@ impl Server {
             self.groups.remove(&conn.0);
             self.closed.insert(conn.0, why.code());
         } else if let Output::History(history::Output::Copy(copies)) = output {
-            return Some(self.store.copy((**copies).clone()).into());
+            return (!self.holds_copies).then(|| self.store.copy((**copies).clone()).into());
         } else if let Output::History(history::Output::Fetch(fetch)) = output {
             let Some(held) = &mut self.held else {
                 let fetched = Box::new(self.store.answer(fetch, 2));

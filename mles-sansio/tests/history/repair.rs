@@ -1,7 +1,7 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Loss, Retention, TrustedTime};
+use mles_sansio::history::{Input, Loss, Output, Retention, TrustedTime};
 use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
@@ -395,8 +395,20 @@ fn a_feed_hears_of_a_copy_although_it_has_heard_of_the_hole() {
     };
     let (_, cursor) = resume(&mut server, Cursor::at_time(0).to_string().into());
     assert_eq!(resume(&mut server, cursor.clone()).0, "");
+    server.holds_copies = true;
     supply(&mut server, &lost);
-    assert!(stored(&server).starts_with("a1 m"));
+    let (replay, cursor) = resume(&mut server, cursor);
+    assert_eq!(replay, "gap");
+    assert_eq!(resume(&mut server, cursor.clone()).0, "");
+    // The feed has resumed before the archive had the copy, so it needs another notice.
+    let copies = server.history_outputs().find_map(|output| {
+        let Output::Copy(copies) = output else {
+            return None;
+        };
+        Some((**copies).clone())
+    });
+    let copied = server.store.copy(copies.unwrap());
+    server.step(copied);
     assert_eq!(resume(&mut server, cursor).0, "gap");
 }
 

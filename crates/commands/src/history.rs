@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use mles_connection::internal::{Layout, Line};
+use mles_connection::json::time;
 use mles_sansio::Record;
 use mles_sansio::header::announces;
 use mles_server::config::{HistoryCommand, HistoryTask};
@@ -16,7 +17,6 @@ use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::channel_names::spell;
 use crate::progress::{self, with_progress};
-use crate::show::time;
 use crate::{after_write, say};
 
 const OPENING: &str = "Opening the file";

@@ -4,7 +4,6 @@ use jiff::Timestamp;
 use mles_client::Envelope;
 use mles_common::client::chat::{self, Names};
 use mles_connection::internal::{Content, Layout, Line};
-pub(crate) use mles_connection::json::time;
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
 pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};

@@ -32,7 +32,7 @@ fn coverage(coverage: &CoverageStatus, whose: &str, is_linked: bool) -> String {
     let Some(until) = &coverage.until else {
         return "not confirmed yet".to_owned();
     };
-    let mut text = format!("has all {whose} messages up to {}", time(until));
+    let mut text = format!("has {whose} whole archive up to {}", time(until));
     if coverage.lacking > 0 {
         text += &format!(", except in {}", counted(coverage.lacking, "channel"));
     }

@@ -77,7 +77,7 @@ fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
             .control(&replica, "status")
             .stdout
             .concat()
-            .contains("our copy   has all its messages up to")
+            .contains("our copy   has its whole archive up to")
     );
     replica.stop().assert_code(0);
     let main = start();

@@ -78,6 +78,16 @@ impl Screen {
     /// The first case that has not passed, and how to go on.
     pub fn stop(&mut self, report: &Report, verdict: &Verdict, next: Option<&Case>) {
         self.failure(report, &Cause::alone(verdict), LINES_ALONE);
+        // The verdict below counts them.
+        let is_other =
+            |other: &&Verdict| other.case.name != verdict.case.name && !report.known.excuses(other);
+        let others = count(report.verdicts.iter().filter(is_other), Status::Fail);
+        if others > 0 {
+            let others = counted(others, "other case");
+            self.line(format!(
+                "\n{others} of this step failed too, perhaps for the same reason."
+            ));
+        }
         let (first, name) = (format!("{} --first", report.command), &verdict.case.name);
         self.line(format!("\nOnce it passes:      {first}"));
         if let Some(next) = next {
@@ -85,5 +95,34 @@ impl Screen {
         }
         self.line(format!("Leave it out:        {first} --except {name}"));
         self.outcome(report);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::super::{Detail, Style};
+    use super::*;
+    use crate::wire::Trust;
+    use crate::{Stop, Subject, Target, cases, untried};
+
+    #[test]
+    fn a_stop_counts_the_failures_that_it_does_not_show() {
+        let target = Target::new("wss://127.0.0.1:1", Trust::Anyone).expect("a URL");
+        let subject = Subject::Server(target.into());
+        let style = Style {
+            colour: false,
+            detail: Detail::Everything,
+        };
+        let screen = |failures| {
+            let failed = |case| untried(case, Stop::fail("this", "that"));
+            let all = cases::all();
+            let verdicts = Vec::from_iter(all.iter().take(failures).map(failed));
+            let report = Report::new(&subject, verdicts.clone(), Duration::ZERO);
+            Screen::text(style, |screen| screen.stop(&report, &verdicts[0], None))
+        };
+        assert!(!screen(1).contains("failed too"));
+        assert!(screen(3).contains("2 other cases of this step failed too"));
     }
 }

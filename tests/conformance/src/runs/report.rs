@@ -28,10 +28,14 @@ pub(super) struct Difference {
 impl Difference {
     pub(super) fn report(&self, options: &Options, port: &str, seed: u64) -> String {
         let line = self.inputs.len();
+        let place = format!("at line {line} of the run with seed {seed}");
         let mut sections = vec![
-            format!(
-                "The port differs from the reference at line {line} of the run with seed {seed}."
-            ),
+            match &self.mismatch {
+                Mismatch::Actions { .. } => format!("The port differs from the reference {place}."),
+                Mismatch::Failure { problem, .. } => {
+                    format!("There is no valid answer {place}. The port {problem}")
+                }
+            },
             section(
                 "Input (the settings, and the last events):",
                 self.last_inputs(),
@@ -51,13 +55,12 @@ impl Difference {
                 }
                 sections.extend(self.clauses([expected.get(*index), actual.get(*index)]));
             }
-            Mismatch::Failure { expected, problem } => {
+            Mismatch::Failure { expected, .. } => {
                 sections.push(section(
                     "Actions of the reference:",
                     actions(expected, None),
                 ));
                 sections.extend(self.clauses([expected.first(), None]));
-                sections.push(format!("The port {problem}"));
             }
         }
         if !self.errors.is_empty() {

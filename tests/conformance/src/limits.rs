@@ -59,7 +59,8 @@ impl Default for Limits {
 impl Limits {
     /// The limits whose value is one number.
     const NAMES: &str = "limit, history-channel-bytes, history-bytes, max-message, outbox, replay-timeout, \
-        handshake-timeout, header-timeout, ping-interval, probe-timeout, max-sessions, filelimit, per-ip-limit, rate-limit";
+        handshake-timeout, header-timeout, ping-interval, probe-timeout, max-sessions, max-pending-connections, \
+        per-ip-limit, rate-limit";
 
     /// Whether so few sessions are taken that cases come into each other's way: one that is being closed counts (X1.10).
     #[must_use]

@@ -172,7 +172,7 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     let (limits, sessions) = (subject.limits(), case.connections as u64);
     let is_usual = case.isolation <= Isolation::Alone;
     let why = if is_usual && limits.filelimit.is_some_and(|limit| limit < FEW) {
-        "the server allows too few connections before the upgrade (filelimit)"
+        "the server allows too few connections before the upgrade (max-pending-connections)"
     } else if is_usual && limits.max_sessions.is_some_and(|most| sessions > most) {
         &format!(
             "it may have {sessions} sessions at a time, more than the server takes (max-sessions)"

@@ -155,7 +155,7 @@ fn just_closed(test: &mut ServerTest) -> Judged {
         )),
         // It may limit them.
         0 => Err(Stop::Skip(format!(
-            "the server takes {all} connections; if it has a limit, it was not given (--set filelimit=…)"
+            "the server takes {all} connections; if it has a limit, it was not given (--set max-pending-connections=…)"
         ))),
         _ => Ok(()),
     }

@@ -56,7 +56,7 @@ class Setups(Machine):
 
     def test_a_self_signed_certificate(self) -> None:
         add_address("192.168.1.20")
-        shell("ip route add 192.168.1.0/24 dev lo; ip route add default via 192.168.1.1")
+        shell("ip route add 192.168.1.0/24 dev lo src 192.168.1.20; ip route add default via 192.168.1.1")
         link, _ = require_keys("")
         trust(shell("openssl x509 -in /var/lib/mles/named.pem"))
         self.check_invitation(link, "https://192.168.1.20:8077")

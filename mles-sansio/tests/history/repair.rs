@@ -2,7 +2,7 @@
 
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, TrustedTime};
-use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
+use mles_sansio::{BATCH, ConnId, Ending, Event, NodeId, Record, Sent, envelope};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, HOUR, Peer, SECOND, Server, TOKEN, config, erase, record, split};
@@ -167,6 +167,22 @@ fn a_supplier_with_a_later_unknown_loss_fills_only_the_holes_whose_end_it_has() 
     let holes = answer["holes"].as_str().unwrap();
     assert!(holes.contains(&hole(2)), "{holes}");
     assert!(!holes.contains(&hole(4)), "{holes}");
+}
+
+/// V9.6
+#[test]
+fn a_peers_unknown_loss_covers_only_the_numbers_that_are_skipped_at_its_time() {
+    let mut server = archive(&[1, 4, 7], &[]);
+    let ts = START + 6;
+    let reported = Loss::new(ROOM.into(), NodeId(0), ts, ts);
+    server.store.holes.push(reported);
+    let peer = server.link(B, true);
+    server.take(peer.conn);
+    server.tell(peer, get("", &[2, 5].map(hole).join(" ")));
+    let answer = server.envelope_with(peer.conn, "holes");
+    let holes = answer["holes"].as_str().unwrap();
+    assert!(!holes.contains(&hole(2)), "{holes}");
+    assert!(holes.contains(&hole(5)), "{holes}");
 }
 
 /// V9.15

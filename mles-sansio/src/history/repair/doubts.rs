@@ -4,6 +4,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use super::Span;
 use crate::api::EntryId;
@@ -20,11 +21,13 @@ pub(super) struct Doubts<'a, R> {
     /// The ends that have arrived after all. The rest of such a hole can be anywhere before its end. If expired
     /// messages have returned, the same holds for the number before the first of them.
     arrived: BTreeSet<EntryId>,
+    /// The time of the archive's latest own loss of unknown messages. A loss that a peer has reported has an id.
+    own_loss: Option<u64>,
 }
 
 impl<'a, R: Rows> Doubts<'a, R> {
     pub(super) fn read(rows: &'a R, span: Span) -> Result<Self, R::Error> {
-        let (mut ends, mut arrived) = (BTreeMap::new(), BTreeSet::new());
+        let (mut ends, mut arrived, mut own_loss) = (BTreeMap::new(), BTreeSet::new(), None);
         for hole in rows
             .holes()?
             .iter()
@@ -35,6 +38,9 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 number: hole.ts,
             });
             ends.insert(id, hole.ts);
+            if hole.id.is_none() {
+                own_loss = own_loss.max(Some(hole.ts));
+            }
             if id <= span.after || id.server > span.last.server {
                 continue;
             }
@@ -52,6 +58,7 @@ impl<'a, R: Rows> Doubts<'a, R> {
             rows,
             ends,
             arrived,
+            own_loss,
         })
     }
 
@@ -79,8 +86,14 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 .range(id..)
                 .next()
                 .is_some_and(|last| last.server == id.server)
-            // A damaged file can lose messages of any age, so an unknown loss has an end, but no start.
-            || next.id != id && self.unknown_losses().any(|ts| end.ts <= ts))
+            || next.id != id && self.may_be_unknown_loss(end.ts..next.ts))
+    }
+
+    /// Whether a loss of unknown messages may include a number that the rows skip during this time.
+    fn may_be_unknown_loss(&self, skip: Range<u64>) -> bool {
+        // A damaged file can lose messages of any age, but a peer's damage leaves the rows of this archive intact.
+        self.own_loss.is_some_and(|ts| skip.start <= ts)
+            || self.unknown_losses().any(|ts| skip.contains(&ts))
     }
 
     /// The numbers up to `last` that a server's rows skip at the times of unknown losses.

@@ -254,6 +254,10 @@ pub(super) fn leaving_offline_ends_only_that_subscription(binary: &Binary) {
     watcher.recv_until(r#"{"uid":"alice","channel":"shed"}"#);
     phone.wait_for(JOINED);
     phone.wait_for("!JSON.stringify(localStorage).includes('shed')");
+    // In other browsers, the reload has ended the permission for notifications.
+    if phone.skips_without_chromium() {
+        return;
+    }
     for channel in ["shed", "example"] {
         server
             .join("NAS", channel)

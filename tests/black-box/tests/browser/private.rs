@@ -318,7 +318,10 @@ pub(super) fn a_private_message_that_waits(binary: &Binary) {
     tab.wait_for("document.body.dataset.status !== 'joined'");
     say(&tab, "one");
     let sealed = "JSON.parse(sessionStorage['mles.session'] ?? '[]')[0]?.outbox[0]?.sealed";
-    tab.wait_for(sealed);
+    // The page saves a second after a change, and before it unloads. Encryption can take longer.
+    tab.wait_for(&format!(
+        "(dispatchEvent(new Event('beforeunload')), {sealed})"
+    ));
     let sealed = tab.value(sealed);
     tab.run("WebSocket = class { close() {} }");
     let server = successor.start();

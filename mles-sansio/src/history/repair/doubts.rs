@@ -21,13 +21,13 @@ pub(super) struct Doubts<'a, R> {
     /// The ends that have arrived after all. The rest of such a hole can be anywhere before its end. If expired
     /// messages have returned, the same holds for the number before the first of them.
     arrived: BTreeSet<EntryId>,
-    /// The time of the archive's latest own loss of unknown messages. A loss that a peer has reported has an id.
-    own_loss: Option<u64>,
+    /// The time of the latest loss of unknown messages that may have affected rows of any age.
+    damaged: Option<u64>,
 }
 
 impl<'a, R: Rows> Doubts<'a, R> {
     pub(super) fn read(rows: &'a R, span: Span) -> Result<Self, R::Error> {
-        let (mut ends, mut arrived, mut own_loss) = (BTreeMap::new(), BTreeSet::new(), None);
+        let (mut ends, mut arrived, mut damaged) = (BTreeMap::new(), BTreeSet::new(), None);
         for hole in rows
             .holes()?
             .iter()
@@ -38,8 +38,9 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 number: hole.ts,
             });
             ends.insert(id, hole.ts);
-            if hole.id.is_none() {
-                own_loss = own_loss.max(Some(hole.ts));
+            // Only a peer's loss has an id. An archive that is younger than such a loss has copied that peer's rows.
+            if hole.id.is_none() || id.server == UNKNOWN && rows.created()? > hole.ts {
+                damaged = damaged.max(Some(hole.ts));
             }
             if id <= span.after || id.server > span.last.server {
                 continue;
@@ -58,7 +59,7 @@ impl<'a, R: Rows> Doubts<'a, R> {
             rows,
             ends,
             arrived,
-            own_loss,
+            damaged,
         })
     }
 
@@ -91,8 +92,7 @@ impl<'a, R: Rows> Doubts<'a, R> {
 
     /// Whether a loss of unknown messages may include a number that the rows skip during this time.
     fn may_be_unknown_loss(&self, skip: Range<u64>) -> bool {
-        // A damaged file can lose messages of any age, but a peer's damage leaves the rows of this archive intact.
-        self.own_loss.is_some_and(|ts| skip.start <= ts)
+        self.damaged.is_some_and(|ts| skip.start <= ts)
             || self.unknown_losses().any(|ts| skip.contains(&ts))
     }
 

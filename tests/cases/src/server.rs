@@ -135,7 +135,7 @@ impl Server {
                 let is_met = value >= least && most.is_none_or(|most| value <= most);
                 (
                     is_met,
-                    format!("is taken to have {name}={value} (--set), but the case needs {range}"),
+                    format!("is assumed to have {name}={value}, but the case needs {range}"),
                 )
             }
         };

@@ -78,14 +78,14 @@ impl Screen {
     /// The first case that has not passed, and how to go on.
     pub fn stop(&mut self, report: &Report, verdict: &Verdict, next: Option<&Case>) {
         self.failure(report, &Cause::alone(verdict), LINES_ALONE);
-        // The verdict below counts them.
+        // The outcome counts every failure, so the screen must mention those that it does not show.
         let is_other =
             |other: &&Verdict| other.case.name != verdict.case.name && !report.known.excuses(other);
         let others = count(report.verdicts.iter().filter(is_other), Status::Fail);
         if others > 0 {
             let others = counted(others, "other case");
             self.line(format!(
-                "\n{others} of this step failed too, perhaps for the same reason."
+                "\n{others} of this step failed too, perhaps for the same reason. Fix the case above first."
             ));
         }
         let (first, name) = (format!("{} --first", report.command), &verdict.case.name);

@@ -2,7 +2,7 @@
 
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, TrustedTime};
-use mles_sansio::{BATCH, ConnId, Ending, Event, NodeId, Record, Sent, envelope};
+use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, HOUR, Peer, SECOND, Server, TOKEN, config, erase, record, split};
@@ -167,37 +167,6 @@ fn a_supplier_with_a_later_unknown_loss_fills_only_the_holes_whose_end_it_has() 
     let holes = answer["holes"].as_str().unwrap();
     assert!(holes.contains(&hole(2)), "{holes}");
     assert!(!holes.contains(&hole(4)), "{holes}");
-}
-
-/// V9.6
-#[test]
-fn a_peers_unknown_loss_covers_earlier_numbers_only_in_a_younger_archive() {
-    for (created, doubts_earlier) in [(0, false), (7, true)] {
-        let mut server = archive(&[1, 4, 7], &[]);
-        let reported = Loss::new(ROOM.into(), NodeId(0), START + 6, START + 6);
-        server.store.holes.push(reported);
-        server.store.created = created;
-        let peer = server.link(B, true);
-        server.take(peer.conn);
-        server.tell(peer, get("", &[2, 5].map(hole).join(" ")));
-        let answer = server.envelope_with(peer.conn, "holes");
-        let holes = answer["holes"].as_str().unwrap();
-        assert_eq!(holes.contains(&hole(2)), doubts_earlier, "{holes}");
-        assert!(holes.contains(&hole(5)), "{holes}");
-    }
-}
-
-/// V9.6, V9.15
-#[test]
-fn an_unknown_loss_covers_the_places_of_a_vague_hole() {
-    let mut server = archive(&[1, 3, 4], &[]);
-    server.store.unknown_loss = Some(START + 9);
-    let peer = server.link(B, true);
-    server.take(peer.conn);
-    server.tell(peer, get("00000000000a.1.1 00000000000a.3.4", &hole(4)));
-    let answer = server.envelope_with(peer.conn, "holes");
-    let holes = answer["holes"].as_str().unwrap();
-    assert!(holes.contains("00000000000a.2."), "{holes}");
 }
 
 /// V9.15

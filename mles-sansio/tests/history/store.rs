@@ -24,8 +24,6 @@ pub(super) struct Store {
     pub(super) expired: Vec<Loss>,
     /// The time of a loss of unknown messages.
     pub(super) unknown_loss: Option<u64>,
-    /// When the archive was created, in microseconds after `START`.
-    pub(super) created: u64,
     /// Whether the archive has reached its size limit.
     pub(super) has_been_full: bool,
 }
@@ -129,7 +127,7 @@ impl Store {
 
     pub(super) fn rows(&self) -> MemoryRows {
         let mut rows = MemoryRows::default();
-        rows.created = START + self.created;
+        rows.created = START;
         rows.messages = self.messages().into_iter().cloned().collect();
         for (kind, ends) in [
             (HoleKind::Missed, &self.holes),

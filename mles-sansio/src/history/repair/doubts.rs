@@ -4,7 +4,6 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use core::ops::Range;
 
 use super::Span;
 use crate::api::EntryId;
@@ -21,13 +20,11 @@ pub(super) struct Doubts<'a, R> {
     /// The ends that have arrived after all. The rest of such a hole can be anywhere before its end. If expired
     /// messages have returned, the same holds for the number before the first of them.
     arrived: BTreeSet<EntryId>,
-    /// The time of the latest loss of unknown messages that may have affected rows of any age.
-    damaged: Option<u64>,
 }
 
 impl<'a, R: Rows> Doubts<'a, R> {
     pub(super) fn read(rows: &'a R, span: Span) -> Result<Self, R::Error> {
-        let (mut ends, mut arrived, mut damaged) = (BTreeMap::new(), BTreeSet::new(), None);
+        let (mut ends, mut arrived) = (BTreeMap::new(), BTreeSet::new());
         for hole in rows
             .holes()?
             .iter()
@@ -38,10 +35,6 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 number: hole.ts,
             });
             ends.insert(id, hole.ts);
-            // Only a peer's loss has an id. An archive that is younger than such a loss has copied that peer's rows.
-            if hole.id.is_none() || id.server == UNKNOWN && rows.created()? > hole.ts {
-                damaged = damaged.max(Some(hole.ts));
-            }
             if id <= span.after || id.server > span.last.server {
                 continue;
             }
@@ -59,7 +52,6 @@ impl<'a, R: Rows> Doubts<'a, R> {
             rows,
             ends,
             arrived,
-            damaged,
         })
     }
 
@@ -87,13 +79,8 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 .range(id..)
                 .next()
                 .is_some_and(|last| last.server == id.server)
-            || next.id != id && self.may_be_unknown_loss(end.ts..next.ts))
-    }
-
-    /// Whether a loss of unknown messages may include a number that the rows skip during this time.
-    fn may_be_unknown_loss(&self, skip: Range<u64>) -> bool {
-        self.damaged.is_some_and(|ts| skip.start <= ts)
-            || self.unknown_losses().any(|ts| skip.contains(&ts))
+            // A damaged file can lose messages of any age, so an unknown loss has an end, but no start.
+            || next.id != id && self.unknown_losses().any(|ts| end.ts <= ts))
     }
 
     /// The numbers up to `last` that a server's rows skip at the times of unknown losses.

@@ -135,11 +135,9 @@ fn unsettled_holes<R: Rows>(
             && end.id.server == skipped.server
             && !doubts.ends.contains_key(&skipped)
             && rows.at_or_after(skipped)?.is_some()
+            && doubts.contains(Position::new(u64::MAX, skipped))?
         {
-            let earliest = rows.at_or_before(skipped)?.map_or(0, |row| row.ts);
-            if doubts.contains(Position::new(earliest, skipped))? {
-                unsettled.push(Position::new(end.ts, skipped));
-            }
+            unsettled.push(Position::new(end.ts, skipped));
         }
     }
     Ok(unsettled)

@@ -126,6 +126,8 @@ impl Server {
             _ => {
                 let least = needs[name][0].as_u64().unwrap_or(number(name));
                 let (value, most) = (*self.limits.get(name)?, needs[name][1].as_u64());
+                let is_time = name.ends_with("-timeout") || name.ends_with("-interval");
+                let unit = if is_time { "ms" } else { "" };
                 let range = match most {
                     Some(most) if most == least => format!("exactly {most}"),
                     Some(most) if least == 0 => format!("at most {most}"),
@@ -135,7 +137,9 @@ impl Server {
                 let is_met = value >= least && most.is_none_or(|most| value <= most);
                 (
                     is_met,
-                    format!("is assumed to have {name}={value}, but the case needs {range}"),
+                    format!(
+                        "is assumed to have {name}={value}{unit}, but the case needs {range}{unit}"
+                    ),
                 )
             }
         };

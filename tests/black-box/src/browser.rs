@@ -278,7 +278,7 @@ impl Tab {
     /// Whether a test that needs Chromium has to end. It then says so, past the harness that captures output.
     pub fn skips_without_chromium(&self) -> bool {
         if !self.is_chromium() {
-            let line = b"\nskipped: the test needs Chromium's developer protocol\n";
+            let line = b"\nskipped: the rest of the test needs Chromium\n";
             std::io::Write::write_all(&mut std::io::stderr(), line).unwrap();
         }
         !self.is_chromium()

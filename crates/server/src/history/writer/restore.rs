@@ -7,13 +7,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::{Input, Notice, Now, Output, history};
+use mles_sansio::{EntryId, Input, Notice, Now, Output, history};
 
 use crate::Node;
 use crate::history::base::location::{explain, target};
 use crate::history::base::platform::Machine;
 use crate::history::file::database::Database;
 use crate::history::file::read::{omits_log, read_only};
+use crate::history::file::tables::deletions::skip_deleted;
 use crate::history::file::tables::window::Order;
 use crate::history::file::trouble::Trouble;
 
@@ -66,19 +67,30 @@ fn read_time(database: &Database) -> Result<history::Input, Trouble> {
 /// Restores the readable entries. The last skipped number of each channel and origin counts as a loss.
 pub(crate) fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
     let mut sources: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
+    let mut deletions: BTreeMap<_, Vec<_>> = BTreeMap::new();
     let _ = read_only(path, &mut |input| {
         if let Input::Restore { channel, record } = &input {
             sources
                 .entry((channel.clone(), record.origin))
                 .or_default()
                 .insert(record.seq, record.ts);
+        } else if let Input::History(history::Input::RestoreDeletion(deletion)) = &input {
+            let range = deletion.range;
+            deletions
+                .entry((deletion.channel.clone(), range.server))
+                .or_default()
+                .push(range.low..=range.high);
         }
         restore(input);
     });
     for ((channel, origin), times) in sources {
         let follows_loss = |seq: u64| seq > 1 && !times.contains_key(&(seq - 1));
-        if let Some((seq, ts)) = times.iter().rfind(|(seq, _)| follows_loss(**seq)) {
-            let loss = history::Loss::new(channel, origin, seq - 1, ts.saturating_sub(1));
+        let server = EntryId::new(origin, 0).server;
+        let deleted = deletions.entry((channel.clone(), server)).or_default();
+        if let Some((seq, ts)) = times.iter().rfind(|(seq, _)| follows_loss(**seq))
+            && let Some(end) = skip_deleted(seq - 1, deleted)
+        {
+            let loss = history::Loss::new(channel, origin, end, ts.saturating_sub(1));
             restore(history::Input::RestoreLoss(loss).into());
         }
     }

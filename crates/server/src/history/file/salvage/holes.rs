@@ -1,9 +1,9 @@
 //! Turns the archived messages that could not be copied into holes.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
-use mles_sansio::NodeId;
+use mles_sansio::{EntryId, NodeId};
 use rusqlite::Connection;
 use rusqlite::types::FromSql;
 use rusqlite::types::ValueRef::Integer;
@@ -149,9 +149,30 @@ pub(super) fn record_in_window(target: &Connection, damage: &Damage) -> Result<(
     let mut losses = BTreeMap::new();
     for ((name, origin), [_, last]) in skipped_numbers::<String, _>(target, select, damaged)? {
         let origin = NodeId(u128::from_be_bytes(origin));
-        losses.insert((name.into(), origin), (last.seq as u64, last.ts as u64));
+        let end = EntryId::new(origin, last.seq as u64);
+        let mut deleted = deleted_numbers(target, &name, end.server)?;
+        if let Some(seq) = deletions::skip_deleted(end.number, &mut deleted) {
+            losses.insert((name.into(), origin), (seq, last.ts as u64));
+        }
     }
     deletions::record_losses(target, &losses)
+}
+
+/// Reads both tables of deletions, because either may have been damaged.
+fn deleted_numbers(
+    target: &Connection,
+    channel: &str,
+    server: u64,
+) -> Result<Vec<RangeInclusive<u64>>, Trouble> {
+    let mut select = target.prepare_cached(
+        "SELECT low, high FROM deletion WHERE channel = ?1 AND server = ?2 \
+         UNION ALL SELECT low, high FROM tombstone WHERE channel = ?1 AND server = ?2",
+    )?;
+    let ranges = select.query_map((channel, server as i64), |row| {
+        let (low, high): (i64, i64) = row.try_into()?;
+        Ok(low as u64..=high as u64)
+    })?;
+    Ok(ranges.collect::<Result<_, _>>()?)
 }
 
 #[derive(Clone, Copy)]

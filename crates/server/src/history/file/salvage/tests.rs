@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
-use mles_sansio::{Entry, Frame, NodeId};
+use mles_sansio::{Entry, Frame, Input, NodeId, history};
 
 use super::*;
 use crate::history::base::changes::{Changes, Stored, Turn};
@@ -14,6 +14,7 @@ use crate::history::config::ArchiveSettings;
 use crate::history::file::database::Database;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::tables::deletions;
+use crate::history::writer::restore::read_damaged;
 use crate::test_dir::TestDir;
 
 const COUNT: &str = "SELECT count(*) FROM archived JOIN kept ON kept.id = channel JOIN origin USING (server) WHERE name = 'room'";
@@ -238,6 +239,25 @@ fn without_indexes_a_skipped_number_becomes_a_hole() {
     file.destroy_roots(&["archived_by_time", "archived_by_id"]);
     assert_eq!(file.salvage(), (0, true));
     assert_eq!(file.number("SELECT sum(seq) FROM hole"), 42);
+}
+
+/// V4.6: the window's table contains only message 1000, and the record of its losses is destroyed.
+#[test]
+fn a_guessed_loss_ends_before_deleted_messages() {
+    let file = Fixture::new();
+    let deletions = [990, 998, 999]
+        .map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
+    deletions::record(&connect(&file.path).unwrap(), &deletions).unwrap();
+    file.destroy_roots(&["lost"]);
+    let mut restored = Vec::new();
+    read_damaged(&file.path, &mut |input| {
+        if let Input::History(history::Input::RestoreLoss(loss)) = input {
+            restored.push(loss.seq);
+        }
+    });
+    assert_eq!(restored, [997]);
+    assert_eq!(file.salvage(), (0, true));
+    assert_eq!(file.number("SELECT seq FROM lost"), 997);
 }
 
 #[test]

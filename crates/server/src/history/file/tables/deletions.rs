@@ -1,6 +1,7 @@
 //! Deletions and losses in the file.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::ops::RangeInclusive;
 
 use mles_sansio::history::{self, Deletion, Loss};
 use mles_sansio::{Input, Name, NodeId};
@@ -65,6 +66,18 @@ pub(crate) fn shorten_loss(connection: &Connection, deletion: &Deletion) -> Resu
     // Another deleted range may end just before this one.
     while update.execute(values)? > 0 {}
     Ok(())
+}
+
+/// The highest number up to `number` that is in none of the deleted ranges. A loss that is guessed from skipped numbers
+/// must end there, for the same reason as in [`shorten_loss`].
+pub(crate) fn skip_deleted(mut number: u64, deleted: &mut [RangeInclusive<u64>]) -> Option<u64> {
+    deleted.sort_unstable_by_key(|range| *range.start());
+    for range in deleted.iter().rev() {
+        if range.contains(&number) {
+            number = range.start().saturating_sub(1);
+        }
+    }
+    (number > 0).then_some(number)
 }
 
 /// Removes the entries before each channel's time from the window's table, and records their messages as lost.

@@ -157,16 +157,16 @@ fn a_supplier_repeats_only_the_holes_that_it_doubts() {
 
 /// V9.6
 #[test]
-fn a_supplier_with_a_later_unknown_loss_fills_only_the_holes_whose_end_it_has() {
+fn an_unknown_loss_covers_only_the_numbers_that_are_skipped_at_its_time() {
     let mut server = archive(&[1, 4, 7], &[]);
-    server.store.unknown_loss = Some(START + 9);
+    server.store.unknown_loss = Some(START + 6);
     let peer = server.link(B, true);
     server.take(peer.conn);
-    server.tell(peer, get("", &[2, 4].map(hole).join(" ")));
+    server.tell(peer, get("", &[2, 5].map(hole).join(" ")));
     let answer = server.envelope_with(peer.conn, "holes");
     let holes = answer["holes"].as_str().unwrap();
-    assert!(holes.contains(&hole(2)), "{holes}");
-    assert!(!holes.contains(&hole(4)), "{holes}");
+    assert!(!holes.contains(&hole(2)), "{holes}");
+    assert!(holes.contains(&hole(5)), "{holes}");
 }
 
 /// V9.15

@@ -116,6 +116,8 @@ pub(crate) struct Ledger<'a> {
     long_downtimes: Vec<usize>,
     /// The server and the message of each damaged payload file.
     pub(crate) damaged_payloads: Vec<(usize, usize)>,
+    /// The archive of each server without faults, from when another server's file was first damaged.
+    pub(crate) intact_archives: BTreeMap<usize, Vec<archives::Archive>>,
     pub(crate) has_loss_on_link: bool,
     /// When each server has got its first copies from repair.
     pub(crate) first_copies: BTreeMap<usize, Time>,
@@ -215,6 +217,7 @@ impl<'a> Ledger<'a> {
             may_trust_wrong_clock: false,
             long_downtimes: Vec::new(),
             damaged_payloads: Vec::new(),
+            intact_archives: BTreeMap::new(),
             has_loss_on_link: false,
             first_copies: BTreeMap::new(),
             revoked_at: None,

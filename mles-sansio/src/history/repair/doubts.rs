@@ -79,8 +79,10 @@ impl<'a, R: Rows> Doubts<'a, R> {
                 .range(id..)
                 .next()
                 .is_some_and(|last| last.server == id.server)
-            // A damaged file can lose messages of any age, so an unknown loss has an end, but no start.
-            || next.id != id && self.unknown_losses().any(|ts| end.ts <= ts))
+            || next.id != id
+                && self
+                    .unknown_losses()
+                    .any(|ts| (end.ts..next.ts).contains(&ts)))
     }
 
     /// The numbers up to `last` that a server's rows skip at the times of unknown losses.

@@ -21,6 +21,47 @@ pub(crate) struct Row {
 }
 
 impl Ledger<'_> {
+    pub(crate) fn has_had_fault(&self, server: usize) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| step.target == server && step.action.causes_doubt())
+    }
+
+    /// An archive that was complete when a peer was damaged must get no hole among the messages that it had then.
+    pub(crate) fn check_still_intact(
+        &self,
+        channel: usize,
+        own: &Archive,
+    ) -> Result<(), Violation> {
+        let Some(channels) = self.intact_archives.get(&own.server) else {
+            return Ok(());
+        };
+        let before = &channels[channel];
+        let was_complete = before.holes.iter().all(BTreeMap::is_empty);
+        if !was_complete || self.has_had_fault(own.server) || !self.keeps_all(own.server, channel) {
+            return Ok(());
+        }
+        // A loss of unknown messages has the origin 0. It may include the numbers that are skipped at its time (V9.15).
+        let missed = &own.holes[0];
+        let unknown = missed.iter().filter(|(id, _)| id.origin == 0);
+        let certain_until = unknown.map(|(_, date)| *date).min().unwrap_or(u64::MAX);
+        for end in missed.keys() {
+            if let Some((next, row)) = before.rows.range(end..).next()
+                && next.origin == end.origin
+                && row.date <= certain_until
+            {
+                let evidence = format!(
+                    "In {}, server {} has a new hole up to {end}.",
+                    CHANNELS[channel], own.server
+                );
+                return Err(Violation::new(
+                    "damage does not spread to an intact archive",
+                    evidence,
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// `own` must contain what `peer` contains. `is_above`: the peer is below this server in the tree.
     pub(crate) fn compare_archives(
         &self,

@@ -20,6 +20,9 @@ impl World<'_> {
                 .map(|server| self.read_archive(server).expect("the file is readable")),
         );
         for (server, own) in archives.iter().enumerate() {
+            for (channel, archive) in own.iter().enumerate() {
+                self.ledger.check_still_intact(channel, archive)?;
+            }
             for (uid, is_above) in process(server)
                 .inspect(|node| Vec::from_iter(node.links()))
                 .unwrap_or_default()
@@ -37,6 +40,22 @@ impl World<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Call it when a file is damaged.
+    pub(super) fn note_intact_archives(&mut self) {
+        for server in 0..self.servers.len() {
+            // A server that is just starting may have no tables yet.
+            if self.servers[server].process.is_some()
+                && !self.ledger.has_had_fault(server)
+                && let Ok(channels) = self.read_archive(server)
+            {
+                self.ledger
+                    .intact_archives
+                    .entry(server)
+                    .or_insert(channels);
+            }
+        }
     }
 
     /// Call it when a message is reported as stored, because a peer can supply a missing payload before the audit.

@@ -67,6 +67,7 @@ impl World<'_> {
             format!("The damage begins at byte {offset} of {length}, {moment}.")
         });
         self.ledger.damage(step.target);
+        self.note_intact_archives();
     }
 
     pub(super) fn damage_payload(&mut self, step: &Step) {
@@ -133,6 +134,7 @@ impl World<'_> {
             ..*step
         });
         self.ledger.damage(step.target);
+        self.note_intact_archives();
         self.count(Rare::LogIsDamaged, true);
     }
 

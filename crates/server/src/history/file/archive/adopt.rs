@@ -138,6 +138,7 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
             tables.insert(&stored)?;
         }
     }
+    adopt_salvaged(tables)?;
     for loss in losses {
         if adds_holes && !loss.channel.is_empty() && tables.retentions.kept(&loss.channel).is_some()
         {
@@ -160,6 +161,27 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         let oldest = tables.oldest_time(channel)?;
         if oldest.is_some_and(|ts| ts < retention.expired_before(tables.now)) {
             tables.set_retention(channel, Retention::Forever)?;
+        }
+    }
+    Ok(())
+}
+
+/// Adds the window's copies of the messages that a salvage could not read, even if their channel is no longer kept.
+fn adopt_salvaged(tables: &mut Tables<'_>) -> Result<(), Trouble> {
+    let connection = tables.connection;
+    let mut select = connection.prepare(
+        "SELECT entry.id, channel.name FROM guard CROSS JOIN entry ON entry.id = value \
+         JOIN channel ON channel.id = entry.channel WHERE guard.name GLOB 'deferred row *' ORDER BY entry.id",
+    )?;
+    let mut uids = HashSet::new();
+    for row in select.query_map([], |row| <(i64, String)>::try_from(row))? {
+        let (rowid, name) = row?;
+        let name = Name::from(name);
+        let channel = tables.channel(&name)?;
+        if let Some(stored) = stored(connection, rowid, &name, &mut uids)?
+            && !tables.accounts_for(channel, &name, stored.record.id())?
+        {
+            tables.insert(&stored)?;
         }
     }
     Ok(())

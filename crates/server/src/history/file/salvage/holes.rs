@@ -29,11 +29,14 @@ pub(super) fn record(
     let rows = damage.get("archived");
     let by_time = list_unreadable(source, target, "archived_by_time", rows)?;
     let by_id = list_unreadable(source, target, "archived_by_id", rows)?;
-    // The archive will adopt the messages that the window still has.
-    target.execute_batch(
-        "UPDATE unreadable SET in_window = true WHERE (channel, server, seq) IN (SELECT kept.id, server, seq FROM entry \
-         JOIN channel ON channel.id = entry.channel JOIN kept USING (name) JOIN origin ON node = entry.origin)",
-    )?;
+    // The archive will adopt the messages that the window still has, even if their channel is no longer kept.
+    // The plus signs keep SQLite from scanning the window once for each channel.
+    let window = "entry JOIN channel ON channel.id = entry.channel JOIN kept USING (name) JOIN origin ON node = entry.origin";
+    target.execute_batch(&format!(
+        "UPDATE unreadable SET in_window = true WHERE (channel, server, seq) IN (SELECT kept.id, server, seq FROM {window}); \
+         INSERT OR IGNORE INTO guard SELECT 'deferred row ' || entry.id, entry.id FROM {window} \
+         WHERE (+kept.id, +server, +seq) IN (SELECT channel, server, seq FROM unreadable)"
+    ))?;
     let lost: i64 = target.query_row(
         "SELECT count(*) FROM unreadable WHERE NOT in_window",
         [],

@@ -261,6 +261,24 @@ fn a_guessed_loss_ends_before_deleted_messages() {
 }
 
 #[test]
+fn the_window_replaces_an_unreadable_message_of_a_channel_that_is_no_longer_kept() {
+    let file = Fixture::new();
+    file.execute(
+        "UPDATE archived SET uid = 'altered' WHERE seq = 1000; \
+         INSERT INTO entry (channel, origin, seq, ts, uid, payload) SELECT channel, origin, 1001, 2001, uid, 'not kept' FROM entry",
+    );
+    assert_eq!(file.salvage(), (0, false));
+    assert_eq!(file.number(COUNT), 999);
+    let mut database = Database::open(&file.path, Duration::ZERO, &Machine::default()).unwrap();
+    let readers = Arc::new(ReadPool::new(&file.path));
+    database
+        .open_archive(&ArchiveSettings::default(), &readers)
+        .unwrap();
+    assert_eq!(file.number(COUNT), 1000);
+    assert_eq!(file.number("SELECT max(seq) FROM archived"), 1000);
+}
+
+#[test]
 fn deleted_rows_do_not_return_from_free_pages() {
     // The header contains the start of the list of free pages.
     for lost_header in [0, 100] {

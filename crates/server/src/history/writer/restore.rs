@@ -64,7 +64,8 @@ fn read_time(database: &Database) -> Result<history::Input, Trouble> {
     })
 }
 
-/// Restores the readable entries. The last skipped number of each channel and origin counts as a loss.
+/// Restores the readable entries. For each channel and origin, the last skipped number that is not deleted counts as
+/// a loss.
 pub(crate) fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
     let mut sources: BTreeMap<_, BTreeMap<u64, u64>> = BTreeMap::new();
     let mut deletions: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -87,9 +88,12 @@ pub(crate) fn read_damaged(path: &Path, restore: &mut dyn FnMut(Input)) {
         let follows_loss = |seq: u64| seq > 1 && !times.contains_key(&(seq - 1));
         let server = EntryId::new(origin, 0).server;
         let deleted = deletions.entry((channel.clone(), server)).or_default();
-        if let Some((seq, ts)) = times.iter().rfind(|(seq, _)| follows_loss(**seq))
-            && let Some(end) = skip_deleted(seq - 1, deleted)
-        {
+        let after_skips = times.iter().filter(|(seq, _)| follows_loss(**seq));
+        let last = after_skips.rev().find_map(|(seq, ts)| {
+            let end = skip_deleted(seq - 1, deleted)?;
+            (!times.contains_key(&end)).then_some((end, ts))
+        });
+        if let Some((end, ts)) = last {
             let loss = history::Loss::new(channel, origin, end, ts.saturating_sub(1));
             restore(history::Input::RestoreLoss(loss).into());
         }

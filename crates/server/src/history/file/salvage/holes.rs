@@ -128,11 +128,15 @@ fn mark_skipped_numbers(
 ) -> Result<(), Trouble> {
     let select = "SELECT channel, server, seq, ts, id FROM archived ORDER BY channel, server, seq";
     let mut insert = target.prepare("INSERT OR IGNORE INTO hole VALUES (?, 0, ?, ?, ?, ?)")?;
-    for ((channel, server), ends) in skipped_numbers(target, select, damaged)? {
+    let mut places = BTreeMap::new();
+    visit_skipped(target, select, damaged, |source, place| {
+        places.entry(source).or_insert([place; 2])[1] = place;
+    })?;
+    for ((channel, server), ends) in places {
         let [first, mut last] = ends;
         // A hole that ends at a stored message stands for all earlier places, so repair vouches for none of them (V9.6).
         last.seq += i64::from(last.seq != first.seq);
-        for Skipped { seq, ts } in [first, last] {
+        for Skipped { seq, ts, .. } in [first, last] {
             insert.execute([channel, server, seq, ts, found])?;
         }
     }
@@ -149,13 +153,20 @@ pub(super) fn record_in_window(target: &Connection, damage: &Damage) -> Result<(
         return Ok(());
     };
     let select = "SELECT name, origin, seq, ts, entry.id FROM entry JOIN channel ON channel.id = entry.channel ORDER BY entry.id";
+    let mut sources: BTreeMap<(String, _), Vec<Skipped>> = BTreeMap::new();
+    visit_skipped(target, select, damaged, |source, place| {
+        sources.entry(source).or_default().push(place);
+    })?;
     let mut losses = BTreeMap::new();
-    for ((name, origin), [_, last]) in skipped_numbers::<String, _>(target, select, damaged)? {
+    for ((name, origin), places) in sources {
         let origin = NodeId(u128::from_be_bytes(origin));
-        let end = EntryId::new(origin, last.seq as u64);
-        let mut deleted = deleted_numbers(target, &name, end.server)?;
-        if let Some(seq) = deletions::skip_deleted(end.number, &mut deleted) {
-            losses.insert((name.into(), origin), (seq, last.ts as u64));
+        let mut deleted = deleted_numbers(target, &name, EntryId::new(origin, 0).server)?;
+        let last = places.iter().rev().find_map(|place| {
+            let end = deletions::skip_deleted(place.seq as u64, &mut deleted)?;
+            (end > place.after as u64).then_some((end, place.ts as u64))
+        });
+        if let Some(last) = last {
+            losses.insert((name.into(), origin), last);
         }
     }
     deletions::record_losses(target, &losses)
@@ -178,20 +189,23 @@ fn deleted_numbers(
     Ok(ranges.collect::<Result<_, _>>()?)
 }
 
+/// The numbers above `after`, up to and including `seq`.
 #[derive(Clone, Copy)]
 struct Skipped {
+    after: i64,
     seq: i64,
     ts: i64,
 }
 
-/// Without a list of the lost messages, any number that is skipped around the damaged rows may be a loss. Returns the
-/// first and the last such place of each channel and origin.
-fn skipped_numbers<C: FromSql + Ord + Clone, O: FromSql + Ord + Clone>(
+/// Without a list of the lost messages, any number that is skipped around the damaged rows may be a loss. Visits each
+/// such place with its channel and origin.
+fn visit_skipped<C: FromSql + Ord + Clone, O: FromSql + Ord + Clone>(
     target: &Connection,
     select: &str,
     damaged: &Range<i64>,
-) -> Result<BTreeMap<(C, O), [Skipped; 2]>, Trouble> {
-    let (mut places, mut previous) = (BTreeMap::new(), BTreeMap::new());
+    mut visit: impl FnMut((C, O), Skipped),
+) -> Result<(), Trouble> {
+    let mut previous = BTreeMap::new();
     for row in target
         .prepare(select)?
         .query_map([], |row| <(C, O, i64, i64, i64)>::try_from(row))?
@@ -203,11 +217,12 @@ fn skipped_numbers<C: FromSql + Ord + Clone, O: FromSql + Ord + Clone>(
             .unwrap_or_default();
         if seq - 1 > previous_seq && previous_rowid < damaged.end && rowid >= damaged.start {
             let place = Skipped {
+                after: previous_seq,
                 seq: seq - 1,
                 ts: (ts - 1).max(0),
             };
-            places.entry(source).or_insert([place; 2])[1] = place;
+            visit(source, place);
         }
     }
-    Ok(places)
+    Ok(())
 }

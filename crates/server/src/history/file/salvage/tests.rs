@@ -241,11 +241,15 @@ fn without_indexes_a_skipped_number_becomes_a_hole() {
     assert_eq!(file.number("SELECT sum(seq) FROM hole"), 42);
 }
 
-/// V4.6: the window's table contains only message 1000, and the record of its losses is destroyed.
+/// V4.6: the window's table contains the messages 1000 and 1002, and the record of its losses is destroyed.
 #[test]
 fn a_guessed_loss_ends_before_deleted_messages() {
     let file = Fixture::new();
-    let deletions = [990, 998, 999]
+    file.execute(
+        "INSERT INTO entry (channel, origin, seq, ts, uid, payload) \
+         SELECT channel, origin, 1002, 2002, uid, payload FROM entry",
+    );
+    let deletions = [990, 998, 999, 1001]
         .map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
     deletions::record(&connect(&file.path).unwrap(), &deletions).unwrap();
     file.destroy_roots(&["lost"]);

@@ -87,7 +87,25 @@ pub(crate) fn with(
 /// Turns the replica's line into a comment. It works even if other lines have errors.
 pub(crate) fn without(content: &[u8], name: &str) -> Vec<u8> {
     encoded_text::map_lines(content, |line| {
-        let entry = parse_line(&text::lossy(line))?;
-        (entry.name == name).then(|| [b"# removed: ", line].concat())
+        let entry = parse_line(&text::lossy(&text::decode(line)))?;
+        // A byte-order mark must stay at the start of the file.
+        let rest = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
+        let mark = &line[..line.len() - rest.len()];
+        (entry.name == name).then(|| [mark, b"# removed: ", rest].concat())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_after_a_byte_order_mark_can_be_removed() {
+        let line = format!("spare {}\r\n", "a".repeat(64));
+        let listed = format!("\u{feff}{line}");
+        let removed = format!("\u{feff}# removed: {line}");
+        assert_eq!(without(listed.as_bytes(), "spare"), removed.as_bytes());
+        let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+        assert_eq!(without(&utf16(&listed), "spare"), utf16(&removed));
+    }
 }

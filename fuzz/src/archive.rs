@@ -7,13 +7,17 @@ use mles_sansio::header::announces;
 use mles_sansio::history::{
     self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, TrustedTime,
 };
-use mles_sansio::{Input, Name, Output, Record, silence};
+use mles_sansio::{EntryId, Input, Name, Output, Record, silence};
 
 #[derive(Default)]
 pub(crate) struct Archive {
     /// The first inputs after a restart. Without any, the runtime has no archive.
     pub(crate) features: Vec<Input>,
     pub(crate) deletions: Vec<Deletion>,
+    pub(crate) stores_stamps: bool,
+    /// The stamps that differ from the times of their entries.
+    stamps: BTreeMap<(Name, EntryId), u64>,
+    next_stamp: Option<u64>,
     channels: BTreeMap<Name, MemoryRows>,
     trusted: Option<TrustedTime>,
     watches: BTreeMap<Name, silence::Watch>,
@@ -37,7 +41,15 @@ impl Archive {
 
     pub(crate) fn execute(&mut self, output: &Output, unix: u64) {
         use history::Output::{Commit, Copy, Deleted, Fetch};
+        if let Output::Store {
+            channel, record, ..
+        } = output
+            && let Some(stamp) = self.next_stamp.take()
+        {
+            self.stamps.insert((channel.clone(), record.id()), stamp);
+        }
         match output {
+            Output::History(history::Output::Stamp(stamp)) => self.next_stamp = Some(*stamp),
             Output::Store {
                 channel, record, ..
             } if !announces(&record.frame, &record.uid, channel) => {
@@ -75,7 +87,12 @@ impl Archive {
     }
 
     /// Surrounds the inputs of a restart with those of the archive, in the order that the core requires.
-    pub(crate) fn restart(&mut self, others: Vec<Input>, losses: Vec<Loss>) -> Vec<Input> {
+    pub(crate) fn restart(
+        &mut self,
+        others: Vec<Input>,
+        losses: Vec<Loss>,
+        stamps: Option<String>,
+    ) -> Vec<Input> {
         use history::Input::{RestoreDeletion, RestoreLoss, RestoreSender, RestoreTime};
         if !self.is_enabled() {
             return others;
@@ -92,7 +109,14 @@ impl Archive {
                 .iter()
                 .map(|deletion| RestoreDeletion(deletion.clone()).into()),
         );
-        inputs.extend(others);
+        for input in others {
+            if let Input::Restore { channel, record } = &input
+                && let Some(stamp) = self.stamps.get(&(channel.clone(), record.id()))
+            {
+                inputs.push(history::Input::Stamp(*stamp).into());
+            }
+            inputs.push(input);
+        }
         inputs.extend(losses.into_iter().map(|loss| RestoreLoss(loss).into()));
         inputs.extend(self.messages().filter_map(|(channel, record)| {
             Some(RestoreSender(channel.clone(), record.sent?).into())
@@ -109,6 +133,12 @@ impl Archive {
             }
             .into(),
         );
+        if self.stores_stamps {
+            let mut stored = history::StoredStamps::default();
+            stored.state = stamps.unwrap_or_default();
+            stored.highest = self.stamps.values().copied().fold(newest, u64::max);
+            inputs.push(history::Input::RestoreStamps(stored.into()).into());
+        }
         inputs
     }
 

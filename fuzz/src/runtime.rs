@@ -166,8 +166,9 @@ impl Runtime {
         self.dials.clear();
         self.bridge_dials.clear();
         let losses = self.node.losses().collect();
+        let stamps = self.node.stamps();
         let inputs = self.node.restart(has_push);
-        for input in self.archive.restart(inputs, losses) {
+        for input in self.archive.restart(inputs, losses, stamps) {
             self.handle(input);
         }
     }

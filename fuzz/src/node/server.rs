@@ -9,7 +9,7 @@ use mles_sansio::control::{self, Filter, Quota, SendRate};
 use mles_sansio::feed::{self, Cursor};
 use mles_sansio::history::{self, Backlog, Deletion, Progress, Retention, Retentions};
 use mles_sansio::silence::{self, Expectations};
-use mles_sansio::{Config, Event, Input, Record};
+use mles_sansio::{Config, Event, Input, Record, push};
 
 use super::features::{Caller, FeatureStep, Rule, Secret};
 use super::peer::{Peer, PeerStep};
@@ -28,6 +28,16 @@ pub(super) struct Server {
     /// Whether the archive and the peer wait for their own steps.
     is_slow: bool,
     steps: List<ServerStep>,
+    /// Whether the runtime stores no stamps.
+    lacks_stamps: bool,
+    takeover: Option<Takeover>,
+}
+
+/// At first, another server still has the push subscriptions.
+#[derive(Arbitrary, Clone, Copy, Debug, PartialEq, Eq)]
+struct Takeover {
+    before_step: u8,
+    succeeds: bool,
 }
 
 /// One thing that happens.
@@ -73,6 +83,7 @@ enum ServerStep {
     },
     TrustClock,
     Repair,
+    /// The store fails.
     RepairLater,
     SetDefaultRate {
         messages: u8,
@@ -134,6 +145,7 @@ impl Server {
             history::Input::Enable(Arc::new(retentions)).into(),
             history::Input::EnableReports.into(),
             history::Input::EnableFeeds.into(),
+            history::Input::Describe(Box::default()).into(),
             history::Input::LimitCatchUps(56 << 20).into(),
             history::Input::EnableRepair {
                 is_replica: self.is_replica,
@@ -152,9 +164,32 @@ impl Server {
 
     pub(super) fn run(self, runtime: &mut Runtime) {
         runtime.archive.features = self.features();
-        runtime.restart(true);
+        runtime.archive.stores_stamps = !self.lacks_stamps;
+        runtime.restart(self.takeover.is_none());
+        if self.takeover.is_some()
+            && let Input::Push(push::Input::Enable {
+                services,
+                server_id,
+                ..
+            }) = runtime.node.enable_push()
+        {
+            runtime.handle(push::Input::AwaitTakeover {
+                services,
+                server_id,
+            });
+        }
+        let first_run = runtime.node.uid();
         let mut peer = Peer::default();
-        for step in self.steps.0 {
+        for (index, step) in self.steps.0.into_iter().enumerate() {
+            if let Some(takeover) = self.takeover
+                && index == usize::from(takeover.before_step)
+                && runtime.node.uid() == first_run
+            {
+                if takeover.succeeds {
+                    runtime.handle(runtime.node.enable_push());
+                }
+                runtime.handle(push::Input::CancelTakeover);
+            }
             step.run(runtime, &mut peer);
             if !self.is_slow {
                 for _ in 0..ANSWERS_MAX {
@@ -266,7 +301,10 @@ impl ServerStep {
                 runtime.handle(history::Input::Repair);
                 runtime.handle(history::Input::Offer(NAMES[0].into()));
             }
-            Self::RepairLater => runtime.handle(history::Input::RepairLater),
+            Self::RepairLater => {
+                runtime.handle(history::Input::StoreFailed);
+                runtime.handle(history::Input::RepairLater);
+            }
             Self::SetDefaultRate {
                 messages,
                 bytes,

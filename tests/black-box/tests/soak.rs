@@ -218,6 +218,11 @@ impl Soak {
         let mut wrong = Vec::new();
         for (reader, name) in self.readers.iter_mut().zip(["d", "e", "f"]) {
             be_patient(|| reader.stdout().count(LAST) >= 3);
+            assert!(
+                !reader.has_ended(),
+                "{name} has ended early: {}",
+                reader.wait().status
+            );
             reader.signal(Signal::INT);
             let ended = reader.wait();
             let gaps = reader.stderr().count("may be missing");

@@ -2,14 +2,26 @@
 
 use mles_common::io::text;
 
-/// Replaces the lines for which `change` returns a new line. Each line includes its end.
+/// Replaces the lines for which `change` returns a new line. Each line includes its end. A byte-order mark
+/// stays at the start of the file.
 pub(crate) fn map_lines(content: &[u8], change: impl Fn(&[u8]) -> Option<Vec<u8>>) -> Vec<u8> {
     in_utf8(content, |bytes| {
-        let lines = bytes.split_inclusive(|byte| b"\r\n".contains(byte));
-        lines
-            .flat_map(|line| change(line).unwrap_or_else(|| line.to_vec()))
-            .collect()
+        let mut rest = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+        let mut mapped = bytes[..bytes.len() - rest.len()].to_vec();
+        while !rest.is_empty() {
+            let (line, later) = rest.split_at(line_length(rest));
+            mapped.extend_from_slice(change(line).as_deref().unwrap_or(line));
+            rest = later;
+        }
+        mapped
     })
+}
+
+/// The length of the first line, with any line end that [`text::decode`] accepts.
+fn line_length(bytes: &[u8]) -> usize {
+    let ends = ["\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"].map(str::as_bytes);
+    let is_line = |length: &usize| ends.iter().any(|end| bytes[..*length].ends_with(end));
+    (1..bytes.len()).find(is_line).unwrap_or(bytes.len())
 }
 
 /// Appends lines, each of which ends with a line feed.

@@ -88,10 +88,7 @@ pub(crate) fn with(
 pub(crate) fn without(content: &[u8], name: &str) -> Vec<u8> {
     encoded_text::map_lines(content, |line| {
         let entry = parse_line(&text::lossy(&text::decode(line)))?;
-        // A byte-order mark must stay at the start of the file.
-        let rest = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
-        let mark = &line[..line.len() - rest.len()];
-        (entry.name == name).then(|| [mark, b"# removed: ", rest].concat())
+        (entry.name == name).then(|| [b"# removed: ", line].concat())
     })
 }
 
@@ -107,5 +104,15 @@ mod tests {
         assert_eq!(without(listed.as_bytes(), "spare"), removed.as_bytes());
         let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
         assert_eq!(without(&utf16(&listed), "spare"), utf16(&removed));
+    }
+
+    #[test]
+    fn a_replica_can_be_removed_with_every_line_end() {
+        let hash = "a".repeat(64);
+        for end in ["\n", "\r\n", "\r", "\u{85}", "\u{2028}", "\u{2029}"] {
+            let file =
+                |mark| format!("one {hash}{end}{mark}two {hash}{end}three {hash}").into_bytes();
+            assert_eq!(without(&file(""), "two"), file("# removed: "), "{end:?}");
+        }
     }
 }

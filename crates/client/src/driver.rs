@@ -83,6 +83,7 @@ impl Handle {
         let system = |error| Error::System(format!("the system has no file descriptor: {error}"));
         let (wake_writer, wake_reader) = UnixStream::pair().map_err(system)?;
         wake_writer.set_nonblocking(true).map_err(system)?;
+        wake_reader.set_nonblocking(true).map_err(system)?;
         let mailbox = Arc::new(Mailbox::new(wake_writer, inbox));
         let driver = Driver {
             heard: machine.watch_connections(),

@@ -125,6 +125,13 @@ impl Soak {
     /// Something is said, and something breaks.
     fn go_on(&mut self) {
         thread::sleep(Duration::from_millis(200 + self.random.below(1800)));
+        for reader in &mut self.readers {
+            assert!(
+                !reader.has_ended(),
+                "a reader has ended: {}",
+                reader.wait().status
+            );
+        }
         let now = Instant::now();
         let over = |(who, until): (&usize, &Instant)| (*until <= now).then_some(*who);
         for who in self.stopped.iter().filter_map(over).collect::<Vec<_>>() {
@@ -206,6 +213,9 @@ impl Soak {
             clocks[0].set("+0");
             clocks[1].set("+0");
         }
+        // The page shows only the latest messages, so one writer's backlog could displace the last line of another.
+        self.say(BACKLOG_END);
+        be_patient(|| self.readers[1].stdout().count(BACKLOG_END) >= 3);
         self.say(LAST);
         let mut unproved = false;
         for writer in &mut self.writers {
@@ -278,6 +288,9 @@ impl Soak {
         wrong
     }
 }
+
+/// The end of each writer's first line after the faults.
+const BACKLOG_END: &str = " ends the backlog";
 
 /// The end of each writer's last line.
 const LAST: &str = " is the last";

@@ -190,7 +190,7 @@ impl Services {
     /// `GET /mles/CHANNEL/messages?before=`
     pub fn page(&self, caller: Caller, request: PageRequest<'_>) -> Option<Page> {
         let reading = self.history.reading(caller).ok()?;
-        let mut page = reading.view.page(request).ok()?;
+        let mut page = reading.page(request, u64::MAX).ok()?;
         reading.load(&mut page, request.stubs).ok()?;
         Some(page)
     }

@@ -7,6 +7,7 @@ use super::*;
 black_box::suite!(
     a_trusted_clock_redates_messages_durably,
     trusting_the_clock_fails_if_the_disk_does,
+    pages_are_refused_while_a_correction_cannot_be_stored,
     #[ignore = "needs libfaketime"]
     one_wrong_date_spoils_no_later_date,
     #[ignore = "needs libfaketime"]
@@ -83,6 +84,29 @@ fn trusting_the_clock_fails_if_the_disk_does(binary: &Binary) {
     let ended = site.control(&server, "trust-clock --yes");
     ended.assert_code(1);
     assert!(mentions(&ended, "a restart can undo"), "{ended:?}");
+}
+
+/// V6.1
+fn pages_are_refused_while_a_correction_cannot_be_stored(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    server.fail_writes();
+    let id = post(&server, ADMIN, "family", "unstored");
+    let texts = |channel| column(&pages(&server, ADMIN, channel, "last=1"), "payload");
+    assert_eq!(texts("family"), ["archived", "in the window", "unstored"]);
+
+    site.control(&server, "trust-clock --yes").assert_code(1);
+    for before in [&id, "now"] {
+        let response = ask(
+            &server,
+            ADMIN,
+            &format!("GET family/messages?before={before}"),
+        );
+        assert_eq!(response.status, 503, "{}", response.text());
+    }
+    server.wait_for_warning(&["dates in the future"]);
+    post(&server, ADMIN, "other", "with a right date");
+    assert_eq!(texts("other"), ["with a right date"]);
 }
 
 /// V8.3

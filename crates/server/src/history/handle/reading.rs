@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use mles_sansio::access::Rights;
 use mles_sansio::history::{self, DeleteRefusal, Deletion, Position, Retention};
-use mles_sansio::internal::{Coverage, Found, Page, Queries, View, Visitor};
+use mles_sansio::internal::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
 
 use super::submission::COMMIT_TIMEOUT;
 use super::{Commit, History};
+use crate::history::base::changes::HOUR;
 use crate::history::base::unavailable::Unavailable;
 use crate::history::readers::{FileReader, Payload};
 
@@ -21,6 +22,8 @@ pub(crate) struct Reading<'a> {
     history: &'a History,
     pub(crate) caller: Caller,
     pub(crate) view: View<ChannelReader<'a>>,
+    /// Present while the file awaits a commit, which may correct all later dates (V8.3).
+    latest_settled: Option<u64>,
 }
 
 /// One channel of the archive.
@@ -71,18 +74,21 @@ impl History {
     pub(crate) fn reading(&self, mut caller: Caller) -> Result<Reading<'_>, Rejection> {
         caller.user = None; // A reader takes no name.
         let (reader, channel) = (caller.clone(), caller.channel.clone());
-        let window = self.ask(move |thread| {
+        let answer = self.ask(move |thread| {
             // This step corrects dates if the clock has been set.
             let identity = thread.identify(reader.clone(), Rights::Read)?;
             thread.count_use(Ok(&identity));
             let (node, now) = (thread.node(), thread.now());
-            node.window(now, &reader)
+            let latest_date = node.latest_date().max(now.unix);
+            Ok((node.window(now, &reader)?, latest_date))
         });
-        let window = window.ok_or(Rejection::ShuttingDown)??;
+        let (window, latest_date) = answer.ok_or(Rejection::ShuttingDown)??;
         let archive = self.archive(&channel);
+        let awaits_commit = archive.is_some() && self.remote.is_none() && !self.flush(&channel);
+        let latest_settled = awaits_commit.then(|| latest_date.saturating_add(HOUR));
         let coverage = match archive {
             Some(_) if self.remote.is_some() => Coverage::Remote,
-            Some((keep, _)) if self.flush(&channel) && keep.keeps_older() => Coverage::Complete,
+            Some((keep, _)) if !awaits_commit && keep.keeps_older() => Coverage::Complete,
             Some(_) | None => Coverage::Behind,
         };
         let archive = archive.map(|(_, reader)| ChannelReader { reader, channel });
@@ -94,6 +100,7 @@ impl History {
                 archive,
                 coverage,
             },
+            latest_settled,
         })
     }
 
@@ -132,6 +139,28 @@ impl History {
 }
 
 impl Reading<'_> {
+    /// Selects a page with at most `limit` bytes of payloads. Fails while the archive's dates await a correction,
+    /// because pages would skip or repeat messages (V6.1).
+    pub(crate) fn page(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, Unavailable> {
+        if let Some(latest_settled) = self.latest_settled
+            && self.newest_date()? > Some(latest_settled)
+        {
+            let why = "it has dates in the future, and the file can't be written to correct them";
+            return Err(Unavailable::Failed(why.to_owned()));
+        }
+        self.view.page_within(request, limit)
+    }
+
+    fn newest_date(&self) -> Result<Option<u64>, Unavailable> {
+        let newest = self.view.page(PageRequest {
+            before: Position::END,
+            last: 1,
+            stubs: None,
+            search: None,
+        })?;
+        Ok(newest.messages.last().map(|message| message.record.ts))
+    }
+
     /// Loads the payloads of a page that the archive stores apart.
     pub(crate) fn load(&self, page: &mut Page, stubs: Option<u64>) -> Result<(), Unavailable> {
         let mut apart = Vec::from_iter(

@@ -54,9 +54,7 @@ impl Channels {
             stubs: query.stubs,
             search: matches.as_ref().map(|matches| matches as _),
         };
-        let selected = reading
-            .view
-            .page_within(wanted, self.responses.page_bytes());
+        let selected = reading.page(wanted, self.responses.page_bytes());
         let mut selected = selected.map_err(unavailable)?;
         let reservation = self.responses.reserve(selected.bytes)?;
         reading

@@ -43,11 +43,15 @@ impl Ledger<'_> {
         // A loss of unknown messages has the origin 0. It may include the numbers that are skipped at its time (V9.15).
         let missed = &own.holes[0];
         let unknown = missed.iter().filter(|(id, _)| id.origin == 0);
-        let certain_until = unknown.map(|(_, date)| *date).min().unwrap_or(u64::MAX);
         for end in missed.keys() {
+            let previous = before.rows.range(..end).next_back();
+            let previous = previous.filter(|(id, _)| id.origin == end.origin);
+            let skipped_from = previous.map_or(0, |(_, row)| row.date);
             if let Some((next, row)) = before.rows.range(end..).next()
                 && next.origin == end.origin
-                && row.date <= certain_until
+                && !unknown
+                    .clone()
+                    .any(|(_, date)| (skipped_from..row.date).contains(date))
             {
                 let evidence = format!(
                     "In {}, server {} has a new hole up to {end}.",

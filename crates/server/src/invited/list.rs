@@ -52,7 +52,12 @@ pub(crate) fn names(content: &[u8]) -> Vec<String> {
 }
 
 fn parse_line(line: &str) -> Option<Entry> {
-    let (name, hash) = line.trim().split_once(char::is_whitespace)?;
+    let line = line.trim();
+    // An edit could divide such a line, and then would not find the replica.
+    if line.contains(|c: char| c.is_control() && c != '\t') {
+        return None;
+    }
+    let (name, hash) = line.split_once(char::is_whitespace)?;
     let entry = Entry {
         name: parse_name(name).ok()?,
         hash: hash.trim().to_owned(),
@@ -104,6 +109,13 @@ mod tests {
         assert_eq!(without(listed.as_bytes(), "spare"), removed.as_bytes());
         let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
         assert_eq!(without(&utf16(&listed), "spare"), utf16(&removed));
+    }
+
+    #[test]
+    fn a_carriage_return_within_a_line_invites_nobody() {
+        let hash = "a".repeat(64);
+        assert!(parse_line(&format!("spare\t{hash}\r")).is_some());
+        assert!(parse_line(&format!("spare\r{hash}")).is_none());
     }
 
     #[test]

@@ -63,8 +63,8 @@ impl Recorder {
             input,
             outputs: outputs.clone(),
         };
-        answers::check(&step, self.node.config());
         self.permissions.check(&step);
+        answers::check(&step, self.node.config(), self.has_rules());
         for output in &outputs {
             if let Output::Store {
                 channel, record, ..

@@ -43,12 +43,18 @@ impl Ledger<'_> {
         // A loss of unknown messages has the origin 0. It may include the numbers that are skipped at its time (V9.15).
         let missed = &own.holes[0];
         let unknown = missed.iter().filter(|(id, _)| id.origin == 0);
+        // V9.6: after a deletion of all later messages, nothing shows that a skipped number was a join.
+        let has_later_row = |end: Id| {
+            let next = own.rows.range(end..).next();
+            next.is_some_and(|(id, _)| id.origin == end.origin)
+        };
         for end in missed.keys() {
             let previous = before.rows.range(..end).next_back();
             let previous = previous.filter(|(id, _)| id.origin == end.origin);
             let skipped_from = previous.map_or(0, |(_, row)| row.date);
             if let Some((next, row)) = before.rows.range(end..).next()
                 && next.origin == end.origin
+                && has_later_row(*end)
                 && !unknown
                     .clone()
                     .any(|(_, date)| (skipped_from..row.date).contains(date))

@@ -60,6 +60,9 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_798_688_922_386);
     simulate_one(1_798_689_410_029);
     simulate_one(1_798_689_707_989);
+    simulate_one(1_798_850_795_638);
+    simulate_one(1_798_850_795_922);
+    simulate_one(1_798_850_797_509);
 }
 
 #[test]

@@ -214,6 +214,8 @@ impl Writer {
                 self.marks.newest = correction.apply(self.marks.newest);
             }
         }
+        let dates = taken.new.iter().map(|stored| stored.record.ts);
+        self.marks.newest = dates.fold(self.marks.newest, u64::max);
         self.pending
             .changes
             .append(std::mem::take(&mut taken.changes));

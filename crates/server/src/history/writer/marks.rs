@@ -22,7 +22,7 @@ const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct Marks {
     node: NodeId,
-    /// The latest date at the start. Lost messages are later, even if the clock is not.
+    /// The latest date that this run has seen. Lost messages may be later, even if the clock is not.
     pub(super) newest: u64,
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.

@@ -184,7 +184,8 @@ impl Soak {
             }
             _ => return,
         };
-        eprintln!("{:7.1} {what}", self.began.elapsed().as_secs_f64());
+        let seconds = self.began.elapsed().as_secs_f64();
+        eprintln!("{seconds:7.1} {what}, after line {}", self.said);
     }
 
     fn say(&mut self, end: &str) {
@@ -238,18 +239,18 @@ impl Soak {
             let gaps = reader.stderr().count("may be missing");
             for writer in ["a", "b", "c"] {
                 let numbers = numbers_of(writer, &ended.stdout);
-                let back = numbers.windows(2).filter(|pair| pair[1] <= pair[0]).count();
+                let back = Vec::from_iter(numbers.windows(2).filter(|pair| pair[1] <= pair[0]));
                 let mut once = numbers.clone();
                 once.sort_unstable();
                 once.dedup();
                 let missing = self.said - once.len() as u64;
                 let twice = numbers.len() - once.len();
                 eprintln!(
-                    "{name} has {} of {} of {writer}: {missing} missing, {twice} twice, {back} steps back, {gaps} gaps told",
+                    "{name} has {} of {} of {writer}: {missing} missing, {twice} twice, steps back: {back:?}, {gaps} gaps told",
                     numbers.len(),
                     self.said
                 );
-                if twice + back > 0 || missing > 0 && gaps == 0 && !unproved {
+                if twice + back.len() > 0 || missing > 0 && gaps == 0 && !unproved {
                     wrong.push(format!("{name} of {writer}"));
                 }
             }

@@ -214,8 +214,9 @@ impl Writer {
                 self.marks.newest = correction.apply(self.marks.newest);
             }
         }
-        let dates = taken.new.iter().map(|stored| stored.record.ts);
-        self.marks.newest = dates.fold(self.marks.newest, u64::max);
+        if let Some(date) = taken.new.iter().map(|stored| stored.record.ts).max() {
+            self.marks.note_date(self.queue.machine.now(), date);
+        }
         self.pending
             .changes
             .append(std::mem::take(&mut taken.changes));

@@ -14,6 +14,7 @@ use rustix::io::Errno;
 use super::{Writer, opened};
 use crate::Node;
 use crate::history::base::location::loss_marks;
+use crate::history::base::platform::Machine;
 use crate::history::file::trouble::Trouble;
 
 /// The least time between two searches for the marks of servers that have ended meanwhile.
@@ -24,6 +25,8 @@ pub(super) struct Marks {
     node: NodeId,
     /// The latest date that this run has seen. Lost messages may be later, even if the clock is not.
     pub(super) newest: u64,
+    /// When this run started, and the clock's date at that time.
+    start: (Instant, u64),
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,
@@ -37,7 +40,7 @@ pub(super) struct Marks {
 }
 
 impl Marks {
-    pub(super) fn new(path: &Path, node: &Node) -> Self {
+    pub(super) fn new(path: &Path, node: &Node, machine: &Machine) -> Self {
         let dates = node
             .losses()
             .map(|loss| loss.ts)
@@ -46,6 +49,7 @@ impl Marks {
         Self {
             node,
             newest,
+            start: (machine.now(), machine.unix()),
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
             stuck: Vec::new(),
@@ -53,6 +57,14 @@ impl Marks {
             next_search: None,
             number: 0,
         }
+    }
+
+    /// Notes the date of an entry. The time since the start limits it, so that a clock that jumps ahead cannot put a
+    /// loss into the future, where no page would show it.
+    pub(super) fn note_date(&mut self, now: Instant, date: u64) {
+        let (started_at, start_date) = self.start;
+        let steady_date = start_date + (now - started_at).as_micros() as u64;
+        self.newest = self.newest.max(date.min(steady_date));
     }
 
     pub(super) fn exist(&self) -> bool {

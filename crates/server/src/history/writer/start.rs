@@ -55,7 +55,7 @@ impl Writer {
         readers.findings.report_to(queue, counters);
         counters.health().path.clone_from(&path);
         let is_keeping = !settings.retentions.keeps_nothing();
-        let marks = Marks::new(&path, node);
+        let marks = Marks::new(&path, node, machine);
         let mut writer = Writer {
             path,
             settings: settings.clone(),

@@ -43,10 +43,18 @@ impl Ledger<'_> {
         // A loss of unknown messages has the origin 0. It may include the numbers that are skipped at its time (V9.15).
         let missed = &own.holes[0];
         let unknown = missed.iter().filter(|(id, _)| id.origin == 0);
-        // V9.6: after a deletion of all later messages, nothing shows that a skipped number was a join.
+        // V9.6: an archive doubts the numbers after its last row, even if it has deleted later messages.
+        let is_deleted = |id: &Id| {
+            !own.rows.contains_key(id)
+                && self.messages.iter().any(|message| {
+                    message.channel == channel
+                        && message.may_be_deleted()
+                        && message.copies.iter().any(|copy| copy.id == *id)
+                })
+        };
         let has_later_row = |end: Id| {
-            let next = own.rows.range(end..).next();
-            next.is_some_and(|(id, _)| id.origin == end.origin)
+            let mut later = before.rows.range(end..).chain(own.rows.range(end..));
+            later.any(|(id, _)| id.origin == end.origin && !is_deleted(id))
         };
         for end in missed.keys() {
             let previous = before.rows.range(..end).next_back();

@@ -289,14 +289,16 @@ impl Ledger<'_> {
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        // Exception 3: a server that trusts a wrong clock backdates its messages, but keeps their order.
+        // Exception 3: a server that backdates a message also backdates the earlier ones, so `copy.date` is outdated.
         let is_newer = |other: &Delivery| {
             let mut copies = self.messages[other.message].copies.iter();
             other.date >= copy.date
-                || self.may_trust_wrong_clock
-                    && copies.any(|later| {
-                        later.id == other.id && (later.at(), later.id) > (copy.at(), copy.id)
-                    })
+                || copies.any(|later| {
+                    later.id == other.id
+                        && later.receipts[0].server == copy.receipts[0].server
+                        && (later.at(), later.id) > (copy.at(), copy.id)
+                        && other.date + HOUR < EPOCH + later.at()
+                })
         };
         self.may_fill_archive(reader.connection)
             && (copy.is_misdated() || reader.deliveries.iter().all(is_newer))

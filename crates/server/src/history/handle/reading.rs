@@ -145,7 +145,7 @@ impl Reading<'_> {
         if let Some(latest_settled) = self.latest_settled
             && self.newest_date()? > Some(latest_settled)
         {
-            let why = "it has dates in the future, and the file can't be written to correct them";
+            let why = "it has dates in the future, whose correction waits for the disk";
             return Err(Unavailable::Failed(why.to_owned()));
         }
         self.view.page_within(request, limit)

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
-use black_box::{Binary, Client, Message, Server};
+use black_box::{Binary, Client, Launch, Message, Server, TempDir};
 use socket2::{SockFilter, SockRef};
 
 use super::{ANNA, Operated};
@@ -47,7 +47,9 @@ fn await_ping(client: &mut Client) {
 }
 
 fn a_long_wait_ends_only_dead_connections(binary: &Binary) {
-    let it = Operated::start(binary, "memory = '96MiB'\nthreads = 1", "");
+    // Unlike the configuration file, an option overrides `BLACK_BOX_THREADS`.
+    let launch = Launch::new(binary).line("--threads 1");
+    let it = Operated::launch(binary, TempDir::new(), launch, ("memory = '96MiB'", ""));
     let uploads = [(); 2].map(|()| slow_upload(&it.server));
     // A message begins to wait as soon as the server has read the uploads so far.
     let mut alive = begin_message(&it.server, "alive");

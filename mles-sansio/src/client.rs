@@ -129,7 +129,8 @@
 //! the label `client backoff` ([`Seed::block`]).
 //!
 //! The close code 4002 is final, unless a session of this client ended less than
-//! [`ClientConfig::rival`] ago: the server may take that session for alive.
+//! [`ClientConfig::rival`] before the refused connection opened: the server may take that session
+//! for alive.
 //!
 //! After [`ClientEvent::Finish`] the client closes the connection when everything is written. It
 //! retries if the reply is not 1000, and ends with [`End::Unproved`] after three attempts, because

@@ -88,7 +88,8 @@ impl Client {
             return self.schedule_retry(now, Some(how));
         }
         if let Goodbye::Close(code) = how {
-            let rival = |ended| now.since(ended) < self.config.rival;
+            // A suspended client can read the refusal long after the server has sent it.
+            let rival = |ended| opened.since(ended) < self.config.rival;
             let again = match code {
                 4002 => self.session_ended.is_some_and(rival),
                 _ => close_codes::allows_reconnect(code),

@@ -109,6 +109,18 @@ fn a_duplicate_may_be_the_clients_old_session() {
     assert!((120..150).contains(&tried), "{tried}");
 }
 
+/// J1.7
+#[test]
+fn a_duplicate_is_not_final_because_the_client_reads_the_refusal_late() {
+    let mut run = Run::open(config(), "");
+    run.lost();
+    run.again();
+    run.log();
+    run.now.mono = run.now.mono + Duration::from_secs(130);
+    run.closed(4002);
+    assert_eq!(run.log(), "waiting");
+}
+
 /// The delays double up to a limit, are between a half and the whole of that, and differ between
 /// clients but not between runs. A connection that lasted resets them.
 #[test]

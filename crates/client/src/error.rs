@@ -32,9 +32,11 @@ pub enum Error {
     /// The client is finishing, or has ended without an error. After a failure, [`Client::send`](crate::Client::send)
     /// returns that failure instead, such as [`Refused`](Self::Refused).
     Ended,
-    /// The operating system has no thread or no file descriptor.
+    /// The operating system has no thread or no file descriptor, or the client's thread has panicked.
     System(String),
 }
+
+pub(crate) const PANICKED: &str = "the client's thread has panicked; please report this bug";
 
 impl Error {
     /// The result of a client that has ended.

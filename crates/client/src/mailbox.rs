@@ -11,8 +11,9 @@ use mles_common::client::age::MessageAge;
 use mles_common::client::{COMMANDS, EVENTS, Event};
 use mles_common::io::thread::lock;
 use mles_sansio::Frame;
-use mles_sansio::client::ClientEvent;
+use mles_sansio::client::{ClientEvent, End};
 
+use crate::error::PANICKED;
 use crate::inbox::{Inbox, Item, Report};
 use crate::{Error, Position};
 
@@ -253,9 +254,17 @@ impl Mailbox {
         inner.full_since = inner.full_since.and_then(|since| since.checked_sub(time));
     }
 
-    /// The thread has ended.
+    /// The thread has ended. If it has panicked, the user gets an error instead of a silent end.
     pub(crate) fn end(&self) {
         let mut inner = self.lock();
+        if std::thread::panicking() && inner.outcome.is_none() {
+            inner.outcome = Some(Err(Error::System(PANICKED.to_owned())));
+            let ended = Event::Ended {
+                end: End::Unreachable,
+                why: PANICKED.to_owned(),
+            };
+            inner.events.push(Report::event(ended, None));
+        }
         inner.over = true;
         inner.requests.clear();
         wake(&mut inner.user_tasks);
@@ -297,7 +306,10 @@ fn wait_as_task(tasks: &mut Vec<Waker>, cx: &Context<'_>) {
 }
 
 fn wake(tasks: &mut Vec<Waker>) {
-    tasks.drain(..).for_each(Waker::wake);
+    // One at a time, so that the other tasks stay in the list if a waker panics.
+    while let Some(task) = tasks.pop() {
+        task.wake();
+    }
 }
 
 /// How long a program that sends may take no events before it misses some. The loss of a connection has to be read before

@@ -229,7 +229,8 @@ pub enum End {
         /// The close code.
         code: u16,
     },
-    /// The connection can't be opened, for the reason in the last `Failed`.
+    /// The connection can't be opened, for the reason in the last `Failed`. A library also reports
+    /// this end if its thread has panicked.
     Unreachable,
 }
 

@@ -55,7 +55,11 @@ pub(super) struct Reconnecting {
 /// Wakes the user even after a panic.
 impl Drop for Reconnecting {
     fn drop(&mut self) {
-        self.queue.end(Error::Ended);
+        self.queue.end(if std::thread::panicking() {
+            Error::System(crate::error::PANICKED.to_owned())
+        } else {
+            Error::Ended
+        });
     }
 }
 

@@ -94,3 +94,31 @@ fn errors() {
         Error::Invalid(_)
     ));
 }
+
+struct Panics;
+
+impl Wake for Panics {
+    fn wake(self: Arc<Self>) {
+        panic!("this waker makes the client's thread panic");
+    }
+}
+
+#[test]
+fn a_panic_of_the_thread_ends_the_client_with_an_error() {
+    let (is_waiting, may_send) = channel();
+    let (url, _served) = server(move |mut socket| {
+        socket.read().unwrap();
+        socket.send(Message::text("joined")).unwrap();
+        may_send.recv().unwrap();
+        let _ = socket.send(Message::text("wakes the user"));
+        while socket.read().is_ok() {}
+    });
+    let client = block_on(Client::connect(&url, options())).unwrap();
+    let waker = Arc::new(Panics).into();
+    let mut context = Context::from_waker(&waker);
+    while pin!(client.next()).poll(&mut context).is_ready() {}
+    is_waiting.send(()).unwrap();
+    let last = std::iter::from_fn(|| block_on(client.next())).last();
+    assert!(matches!(last, Some(Event::Ended { why, .. }) if why.contains("panicked")));
+    assert!(matches!(block_on(client.close()), Err(Error::System(_))));
+}

@@ -1,6 +1,7 @@
 //! Directly linked archives become equal, apart from what their own limits remove.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::{Id, Ledger, Violation};
 use crate::plan::{CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
@@ -40,9 +41,12 @@ impl Ledger<'_> {
         if !was_complete || self.has_had_fault(own.server) || !self.keeps_all(own.server, channel) {
             return Ok(());
         }
-        // A loss of unknown messages has the origin 0. It may include the numbers that are skipped at its time (V9.15).
+        // A loss of unknown messages has the origin 0. The last number that is skipped at its time is a hole (V9.15).
         let missed = &own.holes[0];
-        let unknown = missed.iter().filter(|(id, _)| id.origin == 0);
+        let has_unknown_loss = |span: Range<u64>| {
+            let mut losses = missed.iter();
+            losses.any(|(id, date)| id.origin == 0 && span.contains(date))
+        };
         // V9.6: an archive doubts the numbers after its last row, even if it has deleted later messages.
         let is_deleted = |id: &Id| {
             !own.rows.contains_key(id)
@@ -63,9 +67,7 @@ impl Ledger<'_> {
             if let Some((next, row)) = before.rows.range(end..).next()
                 && next.origin == end.origin
                 && has_later_row(*end)
-                && !unknown
-                    .clone()
-                    .any(|(_, date)| (skipped_from..row.date).contains(date))
+                && !(next.number == end.number + 1 && has_unknown_loss(skipped_from..row.date))
             {
                 let evidence = format!(
                     "In {}, server {} has a new hole up to {end}.",

@@ -250,7 +250,9 @@ impl Soak {
                     numbers.len(),
                     self.said
                 );
-                if twice + back.len() > 0 || missing > 0 && gaps == 0 && !unproved {
+                // A notice excuses a gap, but not a reader that has fallen silent.
+                let is_excused = unproved || gaps > 0 && once.last() == Some(&self.said);
+                if twice + back.len() > 0 || missing > 0 && !is_excused {
                     wrong.push(format!("{name} of {writer}"));
                 }
             }

@@ -117,7 +117,12 @@ impl Runtime {
     /// The newest dial of a bridge ends, if there is one.
     pub fn end_bridge_dial(&mut self, fault: Option<DialFault>) {
         match (self.bridge_dials.pop(), fault) {
-            (Some(dial), None) => drop(self.open(Role::Bridged { dial }, Remote::Bridge)),
+            (Some(dial), None) => {
+                if dial.0 % 2 == 1 {
+                    self.handle(Input::BridgeMarksReplay { dial });
+                }
+                self.open(Role::Bridged { dial }, Remote::Bridge);
+            }
             (Some(dial), Some(why)) => self.handle(Event::BridgeFailed { dial, why }),
             (None, _) => {}
         }

@@ -393,6 +393,13 @@ impl Client {
         self.rejected_length = too_long;
     }
 
+    /// Says whether the next connection marks the end of its replay, and how long that replay may
+    /// take. Without a marker, the client behaves as if the runtime reported no features.
+    pub(crate) fn expect_marker(&mut self, is_marked: bool, replay_most: Duration) {
+        self.config.replay_most = replay_most;
+        self.server_marks_replay_end = is_marked.then_some(true);
+    }
+
     /// The current settings.
     #[must_use]
     pub fn config(&self) -> &ClientConfig {

@@ -189,7 +189,7 @@
 //! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`], [`Output::Decision`] |
 //! | [silence alarms](silence) | [`silence::Input::Enable`] | [`Output::Silence`] |
 //! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
-//! | bridges to servers without peering | [`Config::bridges`] | [`Output::DialBridge`] |
+//! | bridges to servers without peering | [`Config::bridges`], [`Input::BridgeMarksReplay`] | [`Output::DialBridge`] |
 //!
 //! **Keys with permissions.** Pass the rules before the first connection, and again whenever they
 //! change. The node closes the sessions that lose access ([A6.1](clauses#a61)). If you bind keys to

@@ -118,6 +118,7 @@ impl Node {
             Input::History(input) => self.handle_history(input),
             Input::Control(input) => self.handle_control(input),
             Input::Silence(input) => self.handle_silence(input),
+            Input::BridgeMarksReplay { dial } => self.bridges.expect_marker(dial),
         }
         self.finish_step(now);
     }

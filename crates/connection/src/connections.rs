@@ -66,7 +66,7 @@ pub struct Opened {
     pub role: Role,
     /// The address of the other end.
     pub source: Source,
-    /// The other end is known to answer pings.
+    /// The other end is known to answer pings, and to mark the end of a replay.
     pub is_live: bool,
     /// Bytes received after the upgrade.
     pub rest: Vec<u8>,

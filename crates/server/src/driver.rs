@@ -3,7 +3,7 @@
 use mles_connection::admission::refusals;
 use mles_sansio::access::{Decision, Denial};
 use mles_sansio::internal::refusal_without_rules;
-use mles_sansio::{CloseReason, Closing, Event, Input, Instant, Notice, Now, Output};
+use mles_sansio::{CloseReason, Closing, Event, Input, Instant, Notice, Now, Output, Role};
 use mles_sansio::{control, history};
 
 use crate::Node;
@@ -75,7 +75,14 @@ impl<'a> Driver<'a> {
             Message::Input(input) => _ = thread.step(input),
             Message::Job(job) => job.0(&mut thread),
             Message::Call(call) => jobs::answer_call(&mut thread, call),
-            Message::Session(arrival) => return Some(arrival),
+            Message::Session(arrival) => {
+                if let Role::Bridged { dial } = arrival.opened.role
+                    && arrival.opened.is_live
+                {
+                    thread.step(Input::BridgeMarksReplay { dial });
+                }
+                return Some(arrival);
+            }
             Message::ListHistory => self.history.list(self.node),
             Message::Barrier(_)
             | Message::Submission(_)

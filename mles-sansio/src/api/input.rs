@@ -2,7 +2,7 @@
 
 use crate::Arc;
 use crate::access::{Rights, Rules};
-use crate::api::{Event, Frame, Name, Record};
+use crate::api::{DialId, Event, Frame, Name, Record};
 use crate::publish::Caller;
 use crate::{control, history, push, silence};
 
@@ -52,6 +52,13 @@ pub enum Input {
     Control(control::Input),
     /// Expect regular messages on some channels.
     Silence(silence::Input),
+    /// The response to the upgrade of a bridge contains `Mles-Live: 1` (J2.8). Pass this before
+    /// [`Event::Opened`]. Otherwise the bridge takes a pause for the end of the replay, and can
+    /// mistake a late replay for new messages (B1.11).
+    BridgeMarksReplay {
+        /// The request that the connection answers.
+        dial: DialId,
+    },
 }
 
 impl From<silence::Input> for Input {

@@ -105,7 +105,8 @@ pub enum Output {
     /// Connect to a server without peering: TLS, then a WebSocket with the subprotocol and without
     /// a nonce. Answered once, by [`Event::Opened`](crate::Event::Opened) with
     /// [`Role::Bridged`](crate::Role::Bridged) or by
-    /// [`Event::BridgeFailed`](crate::Event::BridgeFailed).
+    /// [`Event::BridgeFailed`](crate::Event::BridgeFailed). If the response contains `Mles-Live: 1`,
+    /// pass [`Input::BridgeMarksReplay`](crate::Input::BridgeMarksReplay) first.
     ///
     /// The runtime reports the connection as lost when written bytes are not acknowledged within 10
     /// s, and when the other end is silent and its host does not answer TCP keep-alive.

@@ -61,6 +61,7 @@ impl BridgedChannel {
         let options = ClientOptions {
             keep_alive: true,
             pings_overtake: true,
+            sends_announcements: true,
             ..ClientOptions::default()
         };
         client.step(cx.now, options).for_each(drop);
@@ -75,6 +76,12 @@ impl BridgedChannel {
             timer_at: None,
             postponed_to: None,
         })
+    }
+
+    /// Says whether the server marks the end of the next replay.
+    pub(super) fn expect_marker(&mut self, is_marked: bool) {
+        let limit = if is_marked { MARKER_WAIT } else { REPLAY_MAX };
+        self.client.expect_marker(is_marked, limit);
     }
 
     pub(super) fn arm_timer(&mut self, cx: &mut Context, (bridge, group): BridgedChannelId) {
@@ -156,6 +163,13 @@ impl BridgedChannel {
         }
     }
 }
+
+/// An unmarked replay that never pauses ends after this time.
+const REPLAY_MAX: Duration = Duration::from_secs(60);
+
+/// Limit on the wait for a marker. Pings detect a server that has stopped much earlier, so only a
+/// server that omits its marker reaches the limit.
+const MARKER_WAIT: Duration = Duration::from_secs(10 * 60);
 
 /// A timer is late after this time, and is then postponed by the same time.
 const LATE: Duration = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! Dials and connections of bridges (spec: B1.1, B1.2, B1.10).
+//! Dials and connections of bridges (spec: B1.1, B1.2, B1.10, B1.11).
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -49,7 +49,20 @@ impl Bridges {
         let (bridge, dial) = (key.0, DialId(self.next_dial));
         self.next_dial += 1;
         self.dials.insert(dial, (key, conn));
+        // Another program may have replaced the server since the last connection.
+        if let Some(bridged) = self.channel_mut(key) {
+            bridged.expect_marker(false);
+        }
         cx.out.emit(Output::DialBridge { bridge, dial });
+    }
+
+    /// The server that has answered this dial marks the end of a replay.
+    pub(crate) fn expect_marker(&mut self, dial: DialId) {
+        if let Some(&(key, _)) = self.dials.get(&dial)
+            && let Some(bridged) = self.channel_mut(key)
+        {
+            bridged.expect_marker(true); // B1.11
+        }
     }
 
     /// A dial of this channel ended, so the first channel in the queue of its bridge may dial.

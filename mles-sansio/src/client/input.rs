@@ -108,6 +108,9 @@ pub struct ClientOptions {
     /// Whether the runtime sends a ping ahead of queued frames. The pong would confirm those frames
     /// too early, so the client delays its pings until everything is written.
     pub(crate) pings_overtake: bool,
+    /// Whether own messages can be announcements. Only the matching of single frames recognises
+    /// those, so the client never matches a replay as a whole.
+    pub(crate) sends_announcements: bool,
 }
 
 /// The optional features that a server announces in its response to the upgrade.

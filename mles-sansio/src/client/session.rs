@@ -182,7 +182,8 @@ impl Client {
             Some(false) | None => None,
         };
         let marked = header.is_some();
-        let mut replay = Replay::new(self.has_joined, marked, self.queue.first(), &self.seen);
+        let as_whole = marked && !self.options.sends_announcements;
+        let mut replay = Replay::new(self.has_joined, as_whole, self.queue.first(), &self.seen);
         replay.gap_reported = !self.was_member && self.entries.reached.start.is_none();
         let (stage, header) = match self.ask_for_entries(header.as_ref()) {
             Some(header) => (Stage::AwaitToken, Some(header)),

@@ -3,6 +3,7 @@
 mod catch_up;
 pub(crate) mod harness;
 mod interest;
+mod marker;
 mod messages;
 mod random_runs;
 mod sessions;

@@ -20,6 +20,8 @@ struct Life {
 
 impl Life {
     fn new(mut net: Net, seed: u64) -> Self {
+        net.older.set_modern(seed % 2 == 1);
+        let seed = seed / 2;
         let eve = net.foreign_join("eve", "room");
         let seed = Seed(std::array::from_fn(|n| seed.to_le_bytes()[n % 8]));
         Self {
@@ -85,7 +87,7 @@ fn of(who: &str, texts: Vec<String>) -> Vec<String> {
 fn random_failures_of_one_bridge() {
     // B1.4 to B1.8: connections break with messages on the way, dials fail, and time passes or not.
     // As long as the histories are long enough, each message crosses once and in order.
-    search::lives((200, 1000), |seed| {
+    search::lives((400, 2000), |seed| {
         let mut life = Life::new(net(), seed);
         let alice = life.net.join(0, "alice", "room");
         let (mut mine, mut hers) = (Vec::new(), Vec::new());
@@ -112,7 +114,7 @@ fn random_failures_of_one_bridge() {
 fn random_failures_in_a_network() {
     // The same with a node above the bridged one. The link between them breaks repeatedly, and the
     // channel is used or unused.
-    search::lives((100, 500), |seed| {
+    search::lives((200, 1000), |seed| {
         let mut life = Life::new(Net::chain([open_peering(), config()]), seed);
         let alice = life.net.join(0, "alice", "room");
         let mut bob = life.net.join(1, "bob", "room");
@@ -160,7 +162,7 @@ fn random_failures_in_a_network() {
 fn random_restarts() {
     // Nodes restart without history at any time, with and without a node above. In the end the
     // bridge works again.
-    search::lives((50, 200), |seed| {
+    search::lives((100, 400), |seed| {
         let mut life = Life::new(Net::chain([open_peering(), config()]), seed);
         let mut clients = Vec::new();
         for number in 0..80 {

@@ -18,6 +18,12 @@ pub(crate) struct Older {
     silent_before: u64,
     /// A newer server: it answers pings, and pings only silent connections.
     pub(crate) pongs: bool,
+    /// It also declares that it marks the end of a replay.
+    marks: bool,
+    /// It breaks that promise.
+    pub(crate) omits_marker: bool,
+    /// It reads nothing for now.
+    pub(crate) is_stalled: bool,
     /// When it pings its sessions next.
     ping: u64,
     /// It answers each header by closing with this code.
@@ -38,6 +44,11 @@ impl Older {
     /// The id of the next connection, which is also their number so far.
     pub(crate) fn next_session(&self) -> u64 {
         self.next
+    }
+
+    /// Turns it into a server that marks replays and answers pings, or back.
+    pub(crate) fn set_modern(&mut self, is_modern: bool) {
+        (self.marks, self.pongs) = (is_modern, is_modern);
     }
 
     /// When the next ping is due, if it has sessions.
@@ -62,6 +73,9 @@ impl Net {
         self.older.sessions.insert(id, None);
         let conn = self.conn(host);
         self.wire([Party::Node(host, conn), Party::Older(id)]);
+        if self.older.marks {
+            self.step(host, Input::BridgeMarksReplay { dial });
+        }
         let (role, source) = (Role::Bridged { dial }, Source(0));
         self.event(host, Event::Opened { conn, role, source });
         if self.older.pongs {
@@ -161,8 +175,18 @@ impl Net {
         let said = mles_sansio::header::parse(&header).expect("a header");
         let channel = said.channel.to_string();
         let history = self.older.history.entry(channel.clone()).or_default();
-        let replay: Vec<Packet> = history.iter().cloned().map(Packet::Frame).collect();
-        history.push(header);
+        let mut replay: Vec<Packet> = history.iter().cloned().map(Packet::Frame).collect();
+        let fields: serde_json::Value = serde_json::from_slice(&header.payload).expect("JSON");
+        if let Some(marker) = fields["live"].as_str() {
+            assert!(self.older.marks, "it would store and replay the field");
+            let marker = Packet::Frame(Frame::text(marker.to_owned()));
+            replay.extend((!self.older.omits_marker).then_some(marker));
+        }
+        history.push(if self.older.marks {
+            Frame::text(crate::common::announcement(&said.uid, &channel)) // J3.1
+        } else {
+            header
+        });
         self.older.sessions.insert(id, Some(channel));
         self.older_sends(id, replay);
     }

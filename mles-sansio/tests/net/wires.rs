@@ -68,7 +68,8 @@ impl Net {
         for (id, wire) in &self.wires {
             for (side, pipe) in wire.iter().enumerate() {
                 let held = pipe.held && matches!(pipe.packets.front(), Some(Packet::Frame(_)));
-                if !pipe.packets.is_empty() && !held {
+                let stalled = self.older.is_stalled && matches!(pipe.to, Party::Older(_));
+                if !pipe.packets.is_empty() && !held && !stalled {
                     all.push((*id, side));
                 }
             }

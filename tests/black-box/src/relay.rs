@@ -74,6 +74,14 @@ impl Relay {
         }
     }
 
+    /// Ends all its connections for the clients, while the server notices nothing.
+    pub fn cut_for_clients(&self) {
+        for way in lock(&self.ways).iter() {
+            way.silent.store(true, Ordering::Relaxed);
+            let _ = way.ends[0].shutdown(Shutdown::Both);
+        }
+    }
+
     /// Passes nothing on while `outage` runs, and then ends all its connections.
     pub fn cut_after(&self, outage: impl FnOnce()) {
         for way in lock(&self.ways).iter() {

@@ -1,7 +1,12 @@
 //! A server that is bridged to one that knows no peering: what crosses, what does not, and what is said when it does
 //! not work. The other one is a server of ours that takes no peers, or the public one.
 
-use black_box::{Binary, Launch, Message, Pair, Server, fingerprint, header, pairs, suite};
+use std::thread;
+use std::time::Duration;
+
+use black_box::{
+    Binary, Launch, Message, Pair, Relay, Server, Signal, fingerprint, header, pairs, suite,
+};
 
 pairs! {
     messages_cross_both_ways,
@@ -9,6 +14,7 @@ pairs! {
 
 suite! {
     what_is_wrong_is_told,
+    a_late_replay_is_not_imported_again,
 }
 
 /// A server that is bridged to another, whose certificate it knows by its fingerprint.
@@ -42,6 +48,30 @@ fn messages_cross_both_ways(pair: &Pair) {
     alice.expect(["hi"]);
     assert!(alice.leave().is_empty() && eve.leave().is_empty());
     near.log().wait_for("bridged to wss://localhost");
+}
+
+/// B1.11
+fn a_late_replay_is_not_imported_again(binary: &Binary) {
+    let far = Server::start(binary, "");
+    let relay = Relay::to(far.address());
+    let (url, known) = (relay.url(), fingerprint(&far));
+    let near = Server::start(
+        binary,
+        &format!("--bridge {url} --peer-fingerprint {known}"),
+    );
+    let mut eve = far.join("eve", "c");
+    eve.send("once");
+    let mut alice = near.join("alice", "c");
+    alice.expect([header("eve", "c"), "once".to_owned()]);
+    // The server probes the former session for 5 s before it starts the next replay (J1.2).
+    relay.cut_for_clients();
+    near.log().wait_for_count(2, "bridged to wss://");
+    far.signal(Signal::STOP);
+    // Without a marker, a bridge waits 7 s for the replay.
+    thread::sleep(Duration::from_secs(8));
+    far.signal(Signal::CONT);
+    eve.send("later");
+    alice.expect(["later"]);
 }
 
 /// B1.10: another key, a certificate that is not known, and no room for a while.

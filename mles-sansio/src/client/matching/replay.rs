@@ -58,11 +58,11 @@ pub(crate) struct ReplayedFrame {
 }
 
 impl Replay {
-    /// `again`: frames are known from earlier connections. `marked`: the server marks the end of
-    /// the replay. `first_unconfirmed`: the number of an own message.
-    pub(crate) fn new(again: bool, marked: bool, first_unconfirmed: u64, seen: &Seen) -> Self {
+    /// `again`: frames are known from earlier connections. `as_whole`: the replay is matched when
+    /// its marker arrives. `first_unconfirmed`: the number of an own message.
+    pub(crate) fn new(again: bool, as_whole: bool, first_unconfirmed: u64, seen: &Seen) -> Self {
         Self {
-            held_frames: (again && marked).then(Vec::new),
+            held_frames: (again && as_whole).then(Vec::new),
             held_bytes: 0,
             is_rejoin: again,
             compares: again,

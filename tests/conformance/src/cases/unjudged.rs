@@ -45,6 +45,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "it only permits blocks; A9.2 says what a blocked client sees",
     ),
     (
+        "B1.11",
+        "the tester plays a remote server that does not mark its replays, like the public server",
+    ),
+    (
         "D4.2",
         "a client prints only payloads for the tester, so the sender and the time of a message do not show",
     ),

@@ -79,10 +79,9 @@ fn equal_messages_of_both_sides_are_recognised_in_a_replay() {
     // B1.8
     let mut net = net();
     let (alice, eve) = meet(&mut net, 0);
-    for uid in ["bob", "carol"] {
+    for _ in 0..2 {
         net.foreign_send(eve, "on");
         net.foreign_send(eve, "off");
-        net.join(0, uid, "room");
         net.say(alice, "on");
         net.deliver_all();
     }

@@ -6,6 +6,7 @@ use core::time::Duration;
 use super::Context;
 use crate::Arc;
 use crate::api::{GroupId, Now, Output};
+use crate::channel::DateCorrection;
 use crate::history::protection::Profile;
 use crate::history::{self, Retention, Retentions, TrustedTime};
 
@@ -99,6 +100,15 @@ impl Context {
             .and_then(|calendar| calendar.take_unstored(is_writing))
         {
             self.emit_history(history::Output::TrustedTime(Box::new(trusted)));
+        }
+    }
+
+    /// Keeps a correction from moving the messages of this run before its start (V8.3).
+    pub(crate) fn limit_backdating(&self, correction: &mut DateCorrection) {
+        if let Some(calendar) = &self.calendar
+            && let Some(floor) = calendar.floor_of_run(self.now)
+        {
+            correction.floor = correction.floor.max(floor);
         }
     }
 

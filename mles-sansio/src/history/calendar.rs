@@ -45,6 +45,8 @@ pub(crate) struct Calendar {
     /// Whether the trusted time comes from the clock alone.
     is_assumed: bool,
     observed_at: Instant,
+    /// Both clocks at the start of this run.
+    started: Option<Now>,
     /// The latest date that the archive contains, or that the clock has shown or would show with an earlier run's error.
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
@@ -69,6 +71,7 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// `newest` is the latest stored date.
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        self.started.get_or_insert(now);
         // A jump of the clock in this run explains the dates up to `latest`.
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
@@ -159,6 +162,18 @@ impl Calendar {
             (self.floor, self.newest_right) = (latest_date, latest_date);
         }
         self.floor
+    }
+
+    /// The start of this run by the current clock, if a correction could move this run's dates before it (V8.3).
+    ///
+    /// A correction subtracts the clock's largest error, which is too much for the dates from before a jump. A
+    /// suspension looks like a jump, and makes the result too late, which hides no message from a reader.
+    pub(crate) fn floor_of_run(&self, now: Now) -> Option<u64> {
+        // The dates of earlier runs belong before the start.
+        let started = self.started.filter(|_| !is_ahead(self.restored, now))?;
+        let running_time = now.mono.micros_since(started.mono);
+        let has_jumped = self.latest.saturating_sub(started.unix) > running_time + AHEAD_MAX;
+        has_jumped.then(|| now.unix.saturating_sub(running_time))
     }
 
     /// The trusted time, if the clock is far behind it.

@@ -115,6 +115,56 @@ fn a_correction_that_a_peer_causes_confirms_the_clock() {
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
 }
 
+/// A server that starts two hours ahead, accepts `m1`, jumps ahead by a day, accepts `m2`, and is then set right.
+fn after_two_clock_errors() -> Server {
+    let mut server = Server::new(9);
+    server.world.now.unix += DAY / 12;
+    server.step(Input::RestoreTime {
+        trusted: None,
+        newest: 0,
+    });
+    server.post("m1");
+    server.world.now.unix += DAY;
+    server.post("m2");
+    server.world.now.unix -= DAY + DAY / 12;
+    server
+}
+
+/// V8.3, V8.4
+#[test]
+fn the_operator_moves_no_message_before_the_run_that_accepted_it() {
+    let mut server = after_two_clock_errors();
+    server.step(Input::TrustClock { floor: 0 });
+    assert_eq!(server.world.node.clock_lag(server.world.now), None);
+    assert_eq!(server.replay(json!({"start": START})), "answer m1 m2");
+}
+
+/// V8.3, V8.4
+#[test]
+fn a_peer_moves_no_message_before_the_run_that_accepted_it() {
+    let mut server = after_two_clock_errors();
+    server.joined_link(B);
+    assert_eq!(server.world.node.clock_lag(server.world.now), None);
+    assert_eq!(server.replay(json!({"start": START})), "answer m1 m2");
+}
+
+/// V8.3, V8.4
+#[test]
+fn a_peers_old_message_keeps_its_age_if_the_error_was_constant() {
+    let mut server = Server::new(9);
+    server.world.now.unix += 30 * DAY;
+    server.step(Input::RestoreTime {
+        trusted: None,
+        newest: 0,
+    });
+    let peer = server.joined_link(A);
+    server.forward(peer, &record(A, 1, 23 * DAY));
+    server.world.now.unix -= 30 * DAY;
+    server.step(Input::TrustClock { floor: 0 });
+    let mut replay = |days| server.replay(json!({"start": START - days * DAY}));
+    assert_eq!([replay(8), replay(6)], ["answer a1", "answer"]);
+}
+
 /// V8.3
 #[test]
 fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {

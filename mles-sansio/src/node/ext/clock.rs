@@ -37,12 +37,13 @@ impl Node {
         let Some(calendar) = &mut cx.calendar else {
             return;
         };
-        let floor = calendar.raise_floor(cx.channels.latest_date);
+        let mut floor = calendar.raise_floor(cx.channels.latest_date);
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
         let mut before_run = None;
         if is_wrong {
+            floor = floor.max(calendar.floor_of_run(cx.now).unwrap_or(0));
             before_run = calendar.note_correction(cx.now);
         } else if is_ahead(latest, cx.now) {
             calendar.is_disturbed = true;

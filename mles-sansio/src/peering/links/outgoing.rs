@@ -219,7 +219,8 @@ impl Links {
     /// The clock is trusted, so the dates that are ahead of it are wrong.
     fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) {
         let channel = cx.channels.get(group).expect(EXISTS);
-        let correction = channel.date_correction(cx.now);
+        let mut correction = channel.date_correction(cx.now);
+        cx.limit_backdating(&mut correction); // V8.3
         self.correct_dates(cx, group, &correction); // S2.5
         cx.trust_clock(); // V8.4
         if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {

@@ -88,10 +88,18 @@ impl<R: Rows> Queries for R {
         )?;
         // A peer can supply a message that is older than one which has expired.
         let oldest = self.oldest_from(floor)?.map_or(u64::MAX, |it| it.ts);
-        let missed = self.holes()?.into_iter().filter(|hole| {
+        let mut holes = self.holes()?;
+        holes.retain(|hole| {
             hole.kind == HoleKind::Missed || hole.kind == HoleKind::Expired && oldest < hole.ts
         });
-        Ok(missed.map(|hole| hole.ts).collect())
+        let mut times = Vec::from_iter(holes.iter().map(|hole| hole.ts));
+        // If no message follows an expired one, the newest message shows the hole (V6.1).
+        let expired = holes.iter().filter(|hole| hole.kind == HoleKind::Expired);
+        if let Some(last) = expired.map(|hole| hole.ts).max() {
+            let newest = self.position(Scan::from_position(Position::END).backward(), 0)?;
+            times.extend(newest.map(|row| row.ts).filter(|ts| *ts < last));
+        }
+        Ok(times)
     }
 
     fn find(&self, id: EntryId) -> Result<Found, R::Error> {

@@ -2,11 +2,12 @@
 
 use mles_sansio::NodeId;
 use mles_sansio::history::{Deletion, IdRange, Input, Loss, Position, Retention};
-use mles_sansio::internal::{Coverage, PageRequest, View};
+use mles_sansio::internal::{Coverage, Page, PageRequest, View};
 use mles_sansio::publish::Caller;
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, Server, config, erase, id, record};
+use super::repair::hole_at;
 use super::store::ROOM;
 use crate::common::{START, lost};
 
@@ -246,20 +247,7 @@ fn a_message_that_is_evicted_during_the_wait_is_no_gap() {
     }
 }
 
-/// V6.1: no later message exists that could show the hole.
-#[test]
-fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
-    let mut server = Server::kept(9);
-    let posted = server.post("m1 m2");
-    let missed = &posted[1];
-    server
-        .store
-        .records
-        .retain(|record| record.id() != missed.id());
-    server
-        .store
-        .holes
-        .push(Loss::new(ROOM.into(), missed.origin, missed.seq, missed.ts));
+fn newest_page(server: &Server) -> Page {
     let window = server
         .world
         .node
@@ -275,7 +263,39 @@ fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
         stubs: None,
         search: None,
     };
-    let page = view.page(request).unwrap();
+    view.page(request).unwrap()
+}
+
+/// V6.1: no later message exists that could show the hole.
+#[test]
+fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
+    let mut server = Server::kept(9);
+    let posted = server.post("m1 m2");
+    let missed = &posted[1];
+    server
+        .store
+        .records
+        .retain(|record| record.id() != missed.id());
+    server
+        .store
+        .holes
+        .push(Loss::new(ROOM.into(), missed.origin, missed.seq, missed.ts));
+    let page = newest_page(&server);
     let ids = Vec::from_iter(page.messages.iter().map(|message| message.record.id()));
     assert_eq!(ids, [posted[0].id(), missed.id()]);
+}
+
+/// V6.1
+#[test]
+fn a_page_shows_that_a_size_limit_has_removed_a_message_after_an_older_one() {
+    let gaps = |removed_at| {
+        let mut server = Server::kept(9);
+        server.store.records = vec![record(A, 1, 10), record(A, 2, 20), record(A, 3, 30)];
+        server.store.expired = vec![hole_at(&record(B, 1, removed_at))];
+        let page = newest_page(&server);
+        Vec::from_iter(page.messages.iter().map(|message| message.follows_hole))
+    };
+    assert_eq!(gaps(5), [false, false, false]);
+    assert_eq!(gaps(15), [false, true, false]);
+    assert_eq!(gaps(35), [false, false, true]);
 }

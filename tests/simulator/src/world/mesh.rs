@@ -20,7 +20,7 @@ impl World<'_> {
         if is_handshake { 0 } else { self.line_delay() }
     }
 
-    fn line_delay(&self) -> Time {
+    pub(super) fn line_delay(&self) -> Time {
         SECOND << (self.setup.seed / 20 % 4)
     }
 
@@ -39,13 +39,7 @@ impl World<'_> {
         };
         let is_tree = upstreams[root_of(0)].is_none()
             && (0..upstreams.len()).all(|server| root_of(server) == root_of(0));
-        // R1.6: if a round trip takes over 10 s, a node can lose a working upstream, and find another.
-        let tolerated = if 2 * self.line_delay() > 10 * SECOND {
-            2
-        } else {
-            0
-        };
-        if !is_tree || late_changes > tolerated {
+        if !is_tree || late_changes > 0 {
             let evidence = format!("After {changes} changes, the upstreams are {upstreams:?}.");
             self.early_violation
                 .get_or_insert(Violation::new("a stable tree forms", evidence));

@@ -133,6 +133,10 @@ impl World<'_> {
             Packet::Frame(frame) if is_slow && self.is_forming_mesh() => {
                 (latency + self.mesh_delay(frame), false)
             }
+            // If pings were faster than frames, a frame could delay them long enough for R1.6 to close the link.
+            Packet::Ping | Packet::Pong if is_slow && self.is_forming_mesh() => {
+                (latency + self.line_delay(), false)
+            }
             Packet::Frame(_)
             | Packet::Ping
             | Packet::Pong

@@ -34,7 +34,7 @@ pub(crate) struct FeedProgress {
     /// The feed knows of all losses and of all changes up to these stamps.
     told_of_loss: Option<u64>,
     told_of_change: u64,
-    /// After a fault: the last number that the replay has had of each server and channel.
+    /// The last number that the replay has had of each server and channel.
     numbers: BTreeMap<(u64, Name), u64>,
 }
 
@@ -129,7 +129,7 @@ impl FeedProgress {
                 .takes(&key.channel, record.id(), record.ts, stamp)
                 || stamp < self.start.from;
             if is_new && !is_deleted {
-                if cx.stamps.doubted > 0 && self.is_out_of_order(&key) {
+                if self.is_out_of_order(&key) {
                     frames.push(Frame::text(GAP_NOTICE));
                 }
                 let frame = match message.stub {
@@ -149,7 +149,8 @@ impl FeedProgress {
         (frames, continues)
     }
 
-    /// A server that cannot read its archive can accept a message again, after later ones of the same origin.
+    /// A server can accept a message although its archive has later ones of the same origin. That happens if the
+    /// archive is unreadable, or if repair has overtaken a join.
     fn is_out_of_order(&mut self, key: &FeedKey) -> bool {
         let source = (key.id.server, key.channel.clone());
         self.numbers.insert(source, key.id.number) >= Some(key.id.number)

@@ -7,6 +7,7 @@ use mles_sansio::history::{Archived, Input, Progress, Retention, answer_feed};
 use mles_sansio::{Key, auth};
 use serde_json::json;
 
+use super::START;
 use super::harness::{A, B, C, HOUR, Server, config, erase, record, rule};
 use super::repair::hole_at;
 use super::store::ROOM;
@@ -128,6 +129,33 @@ fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
         let cursor = server.envelope_with(first, "at")["cursor"].take();
         let mut rows = server.store.rich_rows();
         rows.late = has_late.then(|| Archived::from(record(B, 1, 1)).stamped(posted[0].ts + 1));
+        server.hold_fetches();
+        let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
+        let archive = [(ROOM.into(), rows)];
+        while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+            let Ok(fetched) = answer_feed(&archive, &fetch, Progress::End);
+            server.deliver(fetched);
+        }
+        assert_eq!(server.take(resumed), expected);
+    }
+}
+
+/// Z3.4
+#[test]
+fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
+    for (origin, expected) in [(C, "m2 b2 c1 m3 m4 m5"), (B, "m2 b2 gap b1 m3 m4 m5")] {
+        let mut server = Server::kept(2);
+        server.step(Input::RestoreStamps(Box::default()));
+        server.step(Input::EnableFeeds);
+        server.wait(HOUR);
+        let first = server.join(json!({"feed": true, "watch": 0}));
+        let posted = server.post("m1 m2 m3 m4 m5");
+        let cursor = server.envelope_with(first, "at")["cursor"].take();
+        // Repair has supplied b2, and the late message arrives after it.
+        let copy = record(B, 2, posted[1].ts + 1 - START);
+        server.store.records.push(copy);
+        let mut rows = server.store.rich_rows();
+        rows.late = Some(Archived::from(record(origin, 1, 1)).stamped(posted[1].ts + 2));
         server.hold_fetches();
         let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
         let archive = [(ROOM.into(), rows)];

@@ -1,6 +1,6 @@
 //! Gives every twentieth plan servers that dial each other over slow lines.
 //!
-//! Without backoff, two such servers can replace their link forever (spec: P2).
+//! These servers must form one stable tree (spec: P2).
 
 use fastrand::Rng;
 

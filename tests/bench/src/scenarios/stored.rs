@@ -1,7 +1,7 @@
 //! Messages that the server stores on the disk.
 
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::Sample;
 use crate::load::{Clients, Counted, Member, Role, receive};
@@ -29,14 +29,14 @@ pub(super) fn publish(clients: &mut Clients, meter: Meter, time: Duration) -> io
     let mut publisher = publisher(clients, IN_FLIGHT)?;
     // Mles commits more often in the first second of a session.
     clients.rest(WRITING)?;
-    let (running, start) = (meter.start()?, Instant::now());
+    let running = meter.start()?;
     let count = publisher.run_for(clients, time)?;
-    let per_second = Some(count as f64 / start.elapsed().as_secs_f64());
     clients.wait_for_storage()?;
     clients.rest(WRITING)?;
     let sample = Sample::of_work(running.stop()?, count);
     Ok(Sample {
-        per_second,
+        // In a short run, a server can accept messages faster than it stores them.
+        per_second: None,
         ..sample
     })
 }

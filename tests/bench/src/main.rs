@@ -101,5 +101,5 @@ fn compare(options: &Options) -> io::Result<()> {
     }
     io::stdout().write_all(results.write(&out)?.as_bytes())?;
     eprintln!("Results are in {}", out.display());
-    Ok(())
+    results.check()
 }

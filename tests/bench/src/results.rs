@@ -67,6 +67,18 @@ impl Results {
         fs::write(folder.join("overview.svg"), overview::svg(self))?;
         Ok(markdown)
     }
+
+    /// Returns the error of the first measurement that failed.
+    pub(crate) fn check(&self) -> io::Result<()> {
+        for CaseResult { case, servers, .. } in &self.cases {
+            for ServerResult { name, error, .. } in servers {
+                if let Some(error) = error {
+                    return Err(io::Error::other(format!("{case}: {name} failed: {error}")));
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 impl CaseResult {

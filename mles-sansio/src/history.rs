@@ -60,6 +60,9 @@ pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
 pub use stamps::StoredStamps;
 
+/// The server in the id of a hole whose messages are unknown.
+pub(crate) const UNKNOWN: u64 = 0;
+
 /// What the runtime tells the node.
 #[derive(Clone, Debug)]
 #[non_exhaustive]

@@ -26,6 +26,13 @@ pub(super) trait Lookup: Rows {
         Ok(self.at_or_after(id)?.is_some_and(|row| row.id == id))
     }
 
+    /// The id directly before a row, unless that is a row too.
+    fn skipped_before(&self, row: EntryId) -> Result<Option<EntryId>, Self::Error> {
+        let number = row.number.saturating_sub(1);
+        let id = EntryId { number, ..row };
+        Ok((number > 0 && !self.has_row(id)?).then_some(id))
+    }
+
     fn tombstone_of(&self, id: EntryId) -> Result<Option<Tombstone>, Self::Error> {
         let mut first = None;
         self.tombstones(id, &mut |tombstone| {

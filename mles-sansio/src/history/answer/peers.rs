@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::api::EntryId;
 use crate::history::lookup::Lookup;
-use crate::history::{Archived, Fetch, Hole, HoleKind, Loss, Position, Rows, Survey};
+use crate::history::{Archived, Fetch, Hole, HoleKind, Loss, Position, Rows, Survey, UNKNOWN};
 
 /// `refill` contains the messages that the same answer adds to the window.
 pub(super) fn survey<R: Rows>(
@@ -75,7 +75,7 @@ pub(super) fn missing<R: Rows>(
             // A link can only report losses with ids, so the next message of each server stands for the unknown ones. A
             // number that is still unused would hide the later loss of its message.
             let unknown = EntryId {
-                server: 0,
+                server: UNKNOWN,
                 number: hole.ts.max(1),
             };
             for &last in &servers {

@@ -8,10 +8,7 @@ use alloc::vec::Vec;
 use super::Span;
 use crate::api::EntryId;
 use crate::history::lookup::Lookup;
-use crate::history::{HoleKind, Position, Rows};
-
-/// The server in the id of a hole whose messages are unknown.
-pub(super) const UNKNOWN: u64 = 0;
+use crate::history::{HoleKind, Position, Rows, UNKNOWN};
 
 pub(super) struct Doubts<'a, R> {
     rows: &'a R,
@@ -89,17 +86,11 @@ impl<'a, R: Rows> Doubts<'a, R> {
     pub(super) fn skips_before(&self, last: Position) -> Result<Vec<Position>, R::Error> {
         let mut skips = Vec::new();
         for ts in self.unknown_losses() {
-            if let Some(next) = self.rows.first_from(last, 0, ts + 1)? {
-                let id = EntryId {
-                    number: next.id.number - 1,
-                    ..next.id
-                };
-                skips.extend(
-                    self.rows
-                        .at_or_before(id)?
-                        .filter(|row| row.id != id)
-                        .map(|_| Position::new(next.ts - 1, id)),
-                );
+            if let Some(next) = self.rows.first_from(last, 0, ts + 1)?
+                && let Some(id) = self.rows.skipped_before(next.id)?
+                && self.rows.at_or_before(id)?.is_some()
+            {
+                skips.push(Position::new(next.ts - 1, id));
             }
         }
         Ok(skips)

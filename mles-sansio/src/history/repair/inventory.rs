@@ -4,10 +4,9 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::doubts::UNKNOWN;
 use super::{LIST_MAX, SPAN_ROWS, Span, Tombstone, Wanted};
 use crate::api::EntryId;
-use crate::history::{Archived, Hole, HoleKind, IdRange, Position, Rows, Scan};
+use crate::history::{Archived, Hole, HoleKind, IdRange, Position, Rows, Scan, UNKNOWN};
 use crate::wire::repair_frame::digest_of;
 
 /// Each list is in the order of ids, and its ranges do not touch each other.

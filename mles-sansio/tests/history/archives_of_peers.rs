@@ -151,7 +151,17 @@ fn a_hole_is_reported_although_its_last_message_has_arrived() {
     let hole = Loss::new(ROOM.into(), A, 3, START + 3);
     server.store.holes.push(hole);
     answer(&mut server, 1);
-    assert_eq!(server.take(peer.conn), "lost(3) a3");
+    assert_eq!(server.take(peer.conn), "lost(2) a3");
+}
+
+#[test]
+fn a_loss_of_unknown_messages_is_reported_before_the_catch_up_passes_it() {
+    // V5.7
+    let (mut server, peer) = held_catch_up();
+    let time = START + 2;
+    server.store.unknown_loss = Some(time);
+    answer(&mut server, 2);
+    assert_eq!(server.take(peer.conn), format!("lost({time}) a2 a3"));
 }
 
 #[test]

@@ -54,6 +54,12 @@ pub(super) fn missing<R: Rows>(
     floor: u64,
     left_at: u64,
 ) -> Result<Vec<(EntryId, u64)>, R::Error> {
+    let is_covered = |id: EntryId| {
+        fetch
+            .since
+            .iter()
+            .any(|known| known.server == id.server && known.number >= id.number)
+    };
     let (servers, mut missing) = (rows.last_of_each_server()?, Vec::new());
     for &last in &servers {
         let skipped = match rows.first_from(last, 0, floor)? {
@@ -69,18 +75,23 @@ pub(super) fn missing<R: Rows>(
         .iter()
         .filter(|hole| hole.kind != HoleKind::PayloadExpired)
     {
-        if let Some(id) = hole.id {
+        if let Some(mut id) = hole.id {
+            // If a range ends at a message that arrives, the peer doubts even the joins that it had before (V9.15).
+            if !is_covered(id) && rows.has_row(id)? {
+                id = rows.skipped_before(id)?.unwrap_or(id);
+            }
             missing.push((id, hole.ts));
         } else if hole.ts >= floor && hole.found >= left_at {
-            // A link can only report losses with ids, so the next message of each server stands for the unknown ones. A
-            // number that is still unused would hide the later loss of its message.
+            // A loss of unknown messages has an id of its own, and may include the numbers that are skipped at its time.
             let unknown = EntryId {
                 server: UNKNOWN,
                 number: hole.ts.max(1),
             };
+            missing.extend((!servers.is_empty()).then_some((unknown, hole.ts)));
             for &last in &servers {
-                let next = rows.first_from(last, 0, hole.ts + 1)?;
-                missing.push((next.map_or(unknown, |row| row.id), hole.ts));
+                if let Some(next) = rows.first_from(last, 0, hole.ts + 1)? {
+                    missing.extend(rows.skipped_before(next.id)?.map(|id| (id, hole.ts)));
+                }
             }
         }
     }
@@ -94,12 +105,6 @@ pub(super) fn missing<R: Rows>(
         }
     }
     missing.dedup();
-    let is_covered = |id: EntryId| {
-        fetch
-            .since
-            .iter()
-            .any(|known| known.server == id.server && known.number >= id.number)
-    };
     missing.retain(|(id, _)| !is_covered(*id));
     Ok(missing)
 }
@@ -202,10 +207,9 @@ mod tests {
     /// V5.7
     #[test]
     fn a_hole_is_missing_although_its_last_message_has_arrived() {
-        assert_eq!(
-            missing_ids(&rows(&[2, 3, 5, 7]), &[id(1, 4), id(2, 3)], 0),
-            [id(2, 5)]
-        );
+        let missing = |numbers| missing_ids(&rows(numbers), &[id(1, 4), id(2, 2)], 0);
+        assert_eq!(missing(&[2, 3, 5, 7]), [id(2, 4)]);
+        assert_eq!(missing(&[2, 4, 5, 7]), [id(2, 5)]);
     }
 
     /// V4.6, V5.7
@@ -214,5 +218,19 @@ mod tests {
         let mut rows = rows(&[8]);
         rows.holes = [Hole::new(HoleKind::Missed, None, 200, 200)].into();
         assert_eq!(missing_ids(&rows, &[id(2, 8)], 0), [id(0, 200)]);
+    }
+
+    /// V5.7
+    #[test]
+    fn a_hole_of_unknown_messages_takes_only_a_skipped_number() {
+        let missing = |numbers, known| {
+            let mut rows = rows(numbers);
+            rows.holes = [Hole::new(HoleKind::Missed, None, 104, 104)].into();
+            missing_ids(&rows, &[id(2, known)], 0)
+        };
+        assert_eq!(missing(&[2, 7], 2), [id(0, 104), id(2, 6)]);
+        assert_eq!(missing(&[7], 2), [id(0, 104), id(2, 6)]);
+        assert_eq!(missing(&[2, 7], 6), [id(0, 104)]);
+        assert_eq!(missing(&[2, 4, 5], 2), [id(0, 104)]);
     }
 }

@@ -13,7 +13,7 @@ use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, GroupId, Instant};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::context::Context;
-use crate::history::{Archived, Fetch, FetchId, Fetched, Output, Progress, Purpose};
+use crate::history::{Archived, Fetch, FetchId, Fetched, Output, Progress, Purpose, UNKNOWN};
 use crate::peering::links::Links;
 use crate::peering::links::channel_sync::{ChannelSync, Source};
 use crate::peering::links::link::Link;
@@ -278,6 +278,8 @@ fn write_answer(
         let is_due = answer.progress != Progress::More || is_reached(id.server, seq);
         // After damage, the first missing range of a server can begin long before its last message.
         let is_due = after_hole.remove(&id.server) || is_due;
+        // No message reaches a loss of unknown messages, and the next request may start after its time.
+        let is_due = id.server == UNKNOWN || is_due;
         if is_due && sync.lacks(origin, seq) {
             let noticed = Noticed::Earlier;
             let mark = Mark {

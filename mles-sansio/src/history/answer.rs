@@ -58,9 +58,6 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         heads.extend(first.map(Reverse));
     }
     let mut holes = rows.holes()?;
-    if fetch.is_for_link() {
-        fetched.missing = peers::missing(rows, fetch, &holes, floor, left_at)?;
-    }
     let is_unplaced = match fetch.unknown_id {
         Some(id) => rows.is_unseen(id, &holes)? && rows.deleted_at(id)?.is_none(), // V2.3
         None => false,
@@ -70,6 +67,10 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
     let is_unplaced = is_unplaced
         || is_overtaken(rows, fetch)?
         || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, untold_from)?;
+    merge(rows, fetch, heads.clone(), fetched)?;
+    if fetch.is_for_link() {
+        fetched.missing = peers::missing(rows, fetch, &holes, &fetched.messages, floor, left_at)?;
+    }
     holes.retain(|hole| {
         let is_covered = hole
             .id
@@ -92,7 +93,6 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
     fetched.start = start;
     fetched.found = holes.iter().map(|hole| hole.found).max();
     fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
-    merge(rows, fetch, heads, fetched)?;
     holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);
     mark_holes(
         &mut fetched.messages,

@@ -155,7 +155,8 @@ pub struct Fetched {
     /// Whether more messages follow.
     pub progress: Progress,
     /// For a peer: the id and the time of the last message of each range that `since` does not
-    /// cover and that no answer will contain. Messages before `start` are such a range too.
+    /// cover and that no answer will contain. Messages before `start` are such a range too. A range
+    /// after the last of `messages` may be left to a later answer.
     pub missing: Vec<(EntryId, u64)>,
     /// The answer to a survey. Without it, the archives of peers do not fill each other.
     pub survey: Option<Survey>,

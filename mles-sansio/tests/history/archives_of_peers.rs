@@ -155,6 +155,20 @@ fn a_hole_is_reported_although_its_last_message_has_arrived() {
 }
 
 #[test]
+fn each_batch_reports_its_own_place_of_a_vague_hole() {
+    // V5.7
+    let (mut server, peer) = held_catch_up();
+    server.store.records.retain(|record| record.seq % 2 == 1);
+    let hole = Loss::new(ROOM.into(), A, 5, START + 5);
+    server.store.holes.push(hole);
+    for expected in ["lost(2) a3", "lost(4) a5"] {
+        server.held.as_mut().unwrap()[0].bytes = 1;
+        answer(&mut server, 9);
+        assert_eq!(server.take(peer.conn), expected);
+    }
+}
+
+#[test]
 fn a_loss_of_unknown_messages_is_reported_before_the_catch_up_passes_it() {
     // V5.7
     let (mut server, peer) = held_catch_up();

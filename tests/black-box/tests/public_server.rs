@@ -100,7 +100,7 @@ fn until(client: &mut Client, last: &str) -> Vec<Message> {
 
 /// B1: both directions, history without repeats, and either server lost.
 fn a_bridge_to_the_public_server(binary: &Binary) {
-    // This may build the program. The public server would close a client that ignores its pings for so long.
+    // Build the program first, because the public server would close an idle client during the build.
     let _ = binary.path();
     let mut public = Public::start();
     let mut eve = public.join("eve", "room");

@@ -46,11 +46,12 @@ pub(super) fn survey<R: Rows>(
 }
 
 /// The last message of each range that a peer lacks and will not get. The peer gets the messages from `floor` on.
-/// `left_at` is the time of the newest message that it has.
+/// `left_at` is the time of the newest message that it has, and `batch` is what it gets now.
 pub(super) fn missing<R: Rows>(
     rows: &R,
     fetch: &Fetch,
     holes: &[Hole],
+    batch: &[Archived],
     floor: u64,
     left_at: u64,
 ) -> Result<Vec<(EntryId, u64)>, R::Error> {
@@ -75,12 +76,12 @@ pub(super) fn missing<R: Rows>(
         .iter()
         .filter(|hole| hole.kind != HoleKind::PayloadExpired)
     {
-        if let Some(mut id) = hole.id {
+        if let Some(id) = hole.id {
             // If a range ends at a message that arrives, the peer doubts even the joins that it had before (V9.15).
-            if !is_covered(id) && rows.has_row(id)? {
-                id = rows.skipped_before(id)?.unwrap_or(id);
+            match !is_covered(id) && rows.has_row(id)? {
+                true => missing.extend(last_place(rows, batch, id)?),
+                false => missing.push((id, hole.ts)),
             }
-            missing.push((id, hole.ts));
         } else if hole.ts >= floor && hole.found >= left_at {
             // A loss of unknown messages has an id of its own, and may include the numbers that are skipped at its time.
             let unknown = EntryId {
@@ -107,6 +108,23 @@ pub(super) fn missing<R: Rows>(
     missing.dedup();
     missing.retain(|(id, _)| !is_covered(*id));
     Ok(missing)
+}
+
+/// The last number that a batch skips before the end of a vague hole. The peer finds the earlier ones itself (V5.3).
+fn last_place<R: Rows>(
+    rows: &R,
+    batch: &[Archived],
+    end: EntryId,
+) -> Result<Option<(EntryId, u64)>, R::Error> {
+    for Archived { record, .. } in batch.iter().rev() {
+        if record.id().server == end.server
+            && record.seq <= end.number
+            && let Some(id) = rows.skipped_before(record.id())?
+        {
+            return Ok(Some((id, record.ts.saturating_sub(1))));
+        }
+    }
+    Ok(None)
 }
 
 #[cfg(test)]
@@ -148,7 +166,8 @@ mod tests {
             since: since.into(),
             ..Fetch::new("room".into())
         };
-        let Ok(mut missing) = missing(rows, &fetch, &rows.holes, floor, 0);
+        let batch = Vec::from_iter(rows.messages.iter().cloned().map(Archived::from));
+        let Ok(mut missing) = missing(rows, &fetch, &rows.holes, &batch, floor, 0);
         missing.sort_unstable();
         missing.into_iter().map(|(id, _)| id).collect()
     }
@@ -209,7 +228,8 @@ mod tests {
     fn a_hole_is_missing_although_its_last_message_has_arrived() {
         let missing = |numbers| missing_ids(&rows(numbers), &[id(1, 4), id(2, 2)], 0);
         assert_eq!(missing(&[2, 3, 5, 7]), [id(2, 4)]);
-        assert_eq!(missing(&[2, 4, 5, 7]), [id(2, 5)]);
+        assert_eq!(missing(&[2, 4, 5, 7]), [id(2, 3)]);
+        assert_eq!(missing(&[2, 3, 4, 5, 7]), []);
     }
 
     /// V4.6, V5.7

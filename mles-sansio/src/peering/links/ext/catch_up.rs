@@ -273,8 +273,7 @@ fn write_answer(
     let mut after_hole = BTreeSet::from_iter(after_hole.map(|it| it.record.id().server));
     for (id, ts) in missing {
         let (origin, seq) = (channel.origin_of(cx.node_id, id.server), id.number);
-        // The last message of a lost range may have arrived after all. The next request starts
-        // after that message, so the range is reported now.
+        // The next request starts after these messages, so a range among them is reported now.
         let is_due = answer.progress != Progress::More || is_reached(id.server, seq);
         // After damage, the first missing range of a server can begin long before its last message.
         let is_due = after_hole.remove(&id.server) || is_due;

@@ -77,20 +77,23 @@ fn no_session(test: &mut ServerTest) -> Judged {
 }
 
 fn both_families(test: &mut ServerTest) -> Judged {
-    let connect = |is: fn(&SocketAddr) -> bool, family: &str| {
+    let find = |is: fn(&SocketAddr) -> bool, family: &str| {
         let address = test.target().addresses.iter().find(|address| is(address));
-        let address = address.ok_or(Stop::Skip(format!(
+        address.copied().ok_or(Stop::Skip(format!(
             "the server's name leads to no {family} address"
-        )))?;
+        )))
+    };
+    let four = find(SocketAddr::is_ipv4, "IPv4")?;
+    let six = find(SocketAddr::is_ipv6, "IPv6")?;
+    drop(test.pair()?);
+    let connect = |address| {
         // Whether the way there or the server is missing cannot be told.
-        let tcp = TcpStream::connect_timeout(address, test.patience());
+        let tcp = TcpStream::connect_timeout(&address, test.patience());
         tcp.map_err(|error| Stop::Skip(format!("no connection to {address} from here: {error}")))
     };
-    let four = connect(SocketAddr::is_ipv4, "IPv4")?;
-    let six = connect(SocketAddr::is_ipv6, "IPv6")?;
-    drop(test.pair()?);
+    // Each connection is used at once, because a server may close one that stays silent.
     let join = |uid, tcp| test.join_over(test.on(uid, tcp)?, uid, &test.channel);
-    let met = match (join("four", four), join("six", six)) {
+    let met = match (join("four", connect(four)?), join("six", connect(six)?)) {
         (Ok(mut four), Ok(mut six)) => test.meet(&mut four, &mut six),
         (Err(stop), Err(_)) => return Err(stop.on_the_way()),
         (Err(stop), Ok(_)) | (Ok(_), Err(stop)) => Err(stop),

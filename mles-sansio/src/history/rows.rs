@@ -211,6 +211,12 @@ pub trait Rows {
         Ok(())
     }
 
+    /// For repair: the time of the deleted message that followed a skipped number, if the archive had that message's row
+    /// and no hole from that number on. `None` is always safe, but a peer's needless hole may then stay.
+    fn deleted_after(&self, _id: EntryId) -> Result<Option<u64>, Self::Error> {
+        Ok(None)
+    }
+
     /// For repair: whether the archive has removed anything to stay within its present size limit.
     fn has_been_full(&self) -> Result<bool, Self::Error> {
         Ok(false)

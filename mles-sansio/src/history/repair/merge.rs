@@ -92,7 +92,7 @@ impl Copies {
         );
         // Two archives must not keep an empty channel alive with expired holes.
         let (doubts, start) = (
-            Doubts::read(rows, span)?,
+            Doubts::read(rows, span, wanted.start)?,
             if merge.is_empty() { wanted.start } else { 0 },
         );
         for mut end in supply.holes.into_iter().filter(|end| end.ts >= start) {

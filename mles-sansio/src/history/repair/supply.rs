@@ -62,7 +62,7 @@ pub(super) fn supply<R: Rows>(
         }
         ControlFlow::Continue(())
     })?;
-    let doubts = Doubts::read(rows, span)?;
+    let doubts = Doubts::read(rows, span, start)?;
     let own = doubts.ends.iter().map(|(id, ts)| Position::new(*ts, *id));
     let mut holes = Vec::from_iter(own.chain(too_old.values().copied()));
     for &asked in &peer.holes {

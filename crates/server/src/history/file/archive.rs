@@ -5,6 +5,7 @@
 //! | `insert`, `write` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
+//! | `skipped` | remembers that nothing was missing before a deleted message |
 //! | `payloads` | turns messages without an intact payload file into stubs |
 //! | `figures`, `notes` | measures the archive for `mles status` |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
@@ -37,6 +38,7 @@ pub(crate) mod notes;
 mod payloads;
 pub(crate) mod read;
 pub(crate) mod senders;
+pub(crate) mod skipped;
 #[cfg(test)]
 mod tests;
 pub(crate) mod tombstones;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use mles_sansio::history::{Deletion, IdRange, Retentions};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
-use super::archive::tombstones;
+use super::archive::{skipped, tombstones};
 use super::tables::deletions;
 use super::tables::kept::has_archive;
 use super::trouble::Trouble;
@@ -70,6 +70,9 @@ impl Purge {
         }
         if has_archive(connection)? {
             tombstones::add_all(connection, deletions, retentions)?;
+            for deletion in deletions {
+                skipped::record(connection, deletion)?;
+            }
         }
         for Deletion { channel, range, .. } in deletions {
             let insert = "INSERT INTO deleting (channel, server, low, high) VALUES (?, ?, ?, ?)";

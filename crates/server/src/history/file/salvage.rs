@@ -140,6 +140,8 @@ impl Replacement {
         // Without the trusted time, wrong dates would stay. Its row can outlast the table's definition.
         target.execute_batch(dates::TABLE)?;
         let damage = source.copy_to(&target)?;
+        // Rows that the damage has hidden may have counted as skipped numbers.
+        target.execute_batch("DROP TABLE IF EXISTS skipped")?;
         if source.has_damaged_log() {
             tracing::warn!(
                 "--history-file: the damaged log may have contained the latest deletions, so repeat those"

@@ -306,6 +306,10 @@ impl Rows for Channel<'_> {
         super::tombstones::scan(self.connection, self.name, from, visit)
     }
 
+    fn deleted_after(&self, id: EntryId) -> Result<Option<u64>, Trouble> {
+        super::skipped::find(self.connection, self.name, id)
+    }
+
     fn has_been_full(&self) -> Result<bool, Trouble> {
         Ok(noted(self.connection, FULL_BYTES)?.is_some())
     }

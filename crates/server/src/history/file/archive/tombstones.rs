@@ -95,7 +95,7 @@ fn add(connection: &Connection, channel: &str, new: Tombstone) -> Result<(), Tro
     Ok(())
 }
 
-fn checksum_of(channel: &str, numbers: [i64; 4]) -> i64 {
+pub(super) fn checksum_of(channel: &str, numbers: [i64; 4]) -> i64 {
     let [server, low, high, newest] = numbers.map(Integer);
     checksum::of(&[Text(channel.as_bytes()), server, low, high, newest])
 }

@@ -155,10 +155,10 @@ impl<'a> Tables<'a> {
         let (channel, end) = (self.channel(&loss.channel)?, self.last_undeleted(loss)?);
         let later = "SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
             UNION ALL SELECT 1 FROM hole WHERE channel = ?1 AND kind = 1 AND server = ?2 AND seq >= ?3";
+        let is_past = self.exists(later, key(channel, end))?
+            || super::skipped::find(self.connection, &loss.channel, end)?.is_some();
         // A predecessor may have recorded a wider hole, which the node's next message divides.
-        match end.number == 0
-            || self.exists(later, key(channel, end))? && !self.is_within_hole(channel, end)?
-        {
+        match end.number == 0 || is_past && !self.is_within_hole(channel, end)? {
             true => Ok(()),
             false => self.insert_missed(channel, loss),
         }

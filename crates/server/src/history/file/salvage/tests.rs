@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
-use mles_sansio::{Entry, Frame, Input, NodeId, history};
+use mles_sansio::{Entry, EntryId, Frame, Input, NodeId, history};
 
 use super::*;
 use crate::history::base::changes::{Changes, Stored, Turn};
 use crate::history::config::ArchiveSettings;
+use crate::history::file::archive::skipped;
 use crate::history::file::database::Database;
 use crate::history::file::pool::ReadPool;
+use crate::history::file::purge::Purge;
 use crate::history::file::tables::deletions;
 use crate::history::writer::restore::read_damaged;
 use crate::test_dir::TestDir;
@@ -293,6 +295,36 @@ fn deleted_rows_do_not_return_from_free_pages() {
         file.salvage();
         assert_eq!(file.number(COUNT), 600);
     }
+}
+
+#[test]
+fn only_an_intact_file_remembers_what_a_deleted_row_skipped() {
+    let file = Fixture::new();
+    file.execute(
+        "DELETE FROM archived WHERE seq IN (9, 18, 19, 29, 30, 39); \
+         INSERT INTO hole SELECT id, 0, 7, 9, 1009, 1009 FROM kept",
+    );
+    let connection = connect(&file.path).unwrap();
+    let deletions = [10, 20, 30, 40, 50]
+        .map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
+    Purge::open(&connection, &file.path, &Machine::default())
+        .and_then(|mut purge| purge.begin(&connection, &deletions, &Retentions::default()))
+        .unwrap();
+    drop(connection);
+    let remembered = || {
+        let connection = connect(&file.path).unwrap();
+        Vec::from_iter((1..60).filter_map(|number| {
+            let next = skipped::find(&connection, "room", EntryId { server: 7, number });
+            next.unwrap().map(|ts| (number, ts))
+        }))
+    };
+    // Message 10 followed a hole, the archive never had message 30, and message 50 skipped nothing.
+    assert_eq!(remembered(), [(18, 1020), (19, 1020), (39, 1040)]);
+    file.execute("UPDATE skipped SET low = 1 WHERE high = 19");
+    assert_eq!(remembered(), [(39, 1040)]);
+    file.alter("<700>");
+    file.salvage();
+    assert_eq!(remembered(), []);
 }
 
 #[test]

@@ -123,6 +123,8 @@ pub(crate) struct Supply {
     pub(crate) holes: Vec<Position>,
     /// The id and the size of each payload that is too large for the other archive.
     pub(crate) withheld: Vec<(EntryId, u64)>,
+    /// Whether a payload was unusable, although the archive still counts it as stored.
+    pub(crate) has_new_damage: bool,
 }
 
 impl Supply {

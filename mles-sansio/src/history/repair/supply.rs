@@ -95,11 +95,14 @@ pub(super) fn supply<R: Rows>(
             holes.extend(next.filter(|next| *next != last).into_iter().chain([last]));
         }
     }
+    let mut has_new_damage = false;
     for message in messages
         .iter_mut()
         .filter(|message| message.lacks_payload(Some(wanted.max)))
     {
+        let was_stored = message.stub.is_some_and(|stub| !stub.is_expired);
         rows.load(message)?;
+        has_new_damage |= was_stored && message.stub.is_some();
     }
     Ok(Supply {
         last: span.last,
@@ -107,6 +110,7 @@ pub(super) fn supply<R: Rows>(
         deleted,
         holes,
         withheld,
+        has_new_damage,
     })
 }
 

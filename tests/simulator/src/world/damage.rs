@@ -8,6 +8,7 @@ use fastrand::Rng;
 use mles_server::internal::{Services, check};
 use rusqlite::{Connection, OpenFlags};
 
+use super::protection::CONFIRM_TIME;
 use super::{Detail, World};
 use crate::coverage::Rare;
 use crate::ledger::{ALTERED, Violation, number_in};
@@ -96,6 +97,10 @@ impl World<'_> {
             _ => ("unreadable", symlink(path, path)),
         };
         replaced.expect("the folder is writable");
+        if path.is_symlink() && Rng::with_seed(step.choice as u64).bool() {
+            let files = &mut self.servers[step.target].returning_files;
+            files.insert(path.clone(), bytes);
+        }
         self.tell(Detail::Steps, || {
             format!("The file of m{message} is {flaw}.")
         });
@@ -143,12 +148,42 @@ impl World<'_> {
         if !self.ledger.has_damage() && self.ledger.damaged_payloads.is_empty() {
             return;
         }
+        self.check_files_later();
+        if self
+            .servers
+            .iter()
+            .all(|server| server.returning_files.is_empty())
+        {
+            return;
+        }
+        // The peers first get time to confirm their copies without these payloads.
+        self.run_for(CONFIRM_TIME);
+        self.return_files();
+        self.check_files_later();
+    }
+
+    fn check_files_later(&mut self) {
         self.run_for(65 * SECOND);
         for server in 0..self.servers.len() {
             self.request(server, |services, _| {
                 services.check_file();
                 Some(())
             });
+        }
+    }
+
+    /// Makes unreadable payload files readable, unless the server has replaced or removed them.
+    fn return_files(&mut self) {
+        for server in 0..self.servers.len() {
+            let files = std::mem::take(&mut self.servers[server].returning_files);
+            for (path, bytes) in files.iter().filter(|(path, _)| path.is_symlink()) {
+                fs::remove_file(path).expect("the folder is writable");
+                fs::write(path, bytes).expect("the folder is writable");
+                let message = number_in(bytes).expect("a payload has a number");
+                self.tell(Detail::Steps, || {
+                    format!("The file of m{message} is readable again on server {server}.")
+                });
+            }
         }
     }
 

@@ -12,7 +12,7 @@ use crate::plan::small_replica::has_small_replica;
 use crate::plan::{SECOND, Time};
 
 /// A pause between two lists, and the time for the rounds before and after it.
-const CONFIRM_TIME: Time = 100 * SECOND;
+pub(super) const CONFIRM_TIME: Time = 100 * SECOND;
 
 impl World<'_> {
     pub(super) fn has_small_replica(&self) -> bool {

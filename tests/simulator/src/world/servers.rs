@@ -1,6 +1,6 @@
 //! Starts, stops and kills the processes of servers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -31,6 +31,8 @@ pub(super) struct Server {
     pub(super) is_keep_off: bool,
     /// The backup lacks what the server has received from this time on.
     pub(super) backup: Option<Time>,
+    /// The unreadable payload files that become readable again before the audit.
+    pub(super) returning_files: BTreeMap<PathBuf, Vec<u8>>,
 }
 
 impl Server {
@@ -49,6 +51,7 @@ impl Server {
             cut_lines: BTreeSet::new(),
             is_keep_off: false,
             backup: None,
+            returning_files: BTreeMap::new(),
         }
     }
 }

@@ -8,6 +8,7 @@ use super::{Writer, opened};
 use crate::history::base::health::WriteError;
 use crate::history::base::location::folder_of;
 use crate::history::file::lock::Lock;
+use crate::history::file::payload_file::{PayloadFile, Verdict};
 use crate::history::file::pool::Open;
 use crate::history::file::salvage::Replacement;
 use crate::history::file::salvage::check::check;
@@ -91,6 +92,8 @@ impl Writer {
         if self.care.needs_adoption && self.queue.is_saved() {
             opened(&mut self.database)?.adopt_window()?;
             self.care.needs_adoption = false;
+            // A peer may have confirmed its copy since the salvage, without the adopted messages.
+            self.care.has_lost = true;
             self.measure(now)?;
         }
         self.restore_payloads(now)?;
@@ -183,6 +186,12 @@ impl Writer {
                 "--keep: photos or files are missing from '{}'; 'mles status' names the missing or damaged files",
                 folder_of(&self.path).display()
             );
+        }
+        let has_returned =
+            |(file, verdict): &(PayloadFile, Verdict)| file.is_lost && verdict.is_ok();
+        if files.iter().any(has_returned) {
+            // A peer may have confirmed its copy without these payloads.
+            self.queue.inbox.send(Input::Repair); // V10.2
         }
         self.care.has_changed = true;
         Ok(true)

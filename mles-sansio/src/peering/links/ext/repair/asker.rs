@@ -182,6 +182,7 @@ impl Asker {
             deleted: Vec::new(),
             holes: Vec::new(),
             withheld: Vec::new(),
+            has_new_damage: false,
         };
         let (id, asked) = (fetched.id, inventory.holes.clone());
         self.differs_until.get_or_insert(wanted.span.last);

@@ -100,6 +100,7 @@ impl Supplier {
                     deleted: Vec::new(),
                     holes: inventory.holes,
                     withheld: Vec::new(),
+                    has_new_damage: false,
                 };
                 ready(channel, Reply::Supply(nothing))
             }
@@ -176,7 +177,7 @@ impl Supplier {
     }
 
     pub(super) fn write_answer(&mut self, cx: &Context, batch: &mut Batch) {
-        let (channel, reply, is_partial) = match core::mem::take(&mut self.state) {
+        let (channel, reply, mut is_partial) = match core::mem::take(&mut self.state) {
             State::Ready {
                 channel,
                 reply,
@@ -200,6 +201,7 @@ impl Supplier {
             Some(Reply::IsSame(true)) => Answer::Same,
             Some(Reply::IsSame(false)) => Answer::Differs,
             Some(Reply::Supply(supply)) => {
+                is_partial |= protects && supply.has_new_damage; // V10.3
                 messages = supply.messages;
                 messages
                     .retain(|message| cx.deletions.find(&channel, message.record.id()).is_none()); // V3.1

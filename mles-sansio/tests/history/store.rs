@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use mles_sansio::history::{
     self, Archived, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Position,
-    Progress, Rows, Scan, Tombstone,
+    Progress, Rows, Scan, Stub, Tombstone,
 };
 use mles_sansio::{EntryId, Frame, Input, NodeId, Output, Record};
 
@@ -26,6 +26,45 @@ pub(super) struct Store {
     pub(super) unknown_loss: Option<u64>,
     /// Whether the archive has reached its size limit.
     pub(super) has_been_full: bool,
+    /// If no payload can be read: what the rows say about each payload.
+    pub(super) unreadable: Option<Stub>,
+}
+
+/// An archive that stores each payload in a file, and cannot read any of these files.
+struct UnreadableRows {
+    plain: MemoryRows,
+    stub: Stub,
+}
+
+impl Rows for UnreadableRows {
+    type Error = Infallible;
+
+    fn scan(&self, scan: Scan, visit: Visit<'_, Archived>) -> Result<(), Infallible> {
+        self.plain.scan(scan, &mut |mut message| {
+            message.record.entry.frame = Frame::text("");
+            message.stub = Some(self.stub);
+            visit(message)
+        })
+    }
+
+    fn load(&self, message: &mut Archived) -> Result<(), Infallible> {
+        if let Some(stub) = &mut message.stub {
+            stub.is_expired = true;
+        }
+        Ok(())
+    }
+
+    fn holes(&self) -> Result<Vec<Hole>, Infallible> {
+        self.plain.holes()
+    }
+
+    fn origin(&self, server: u64) -> Result<NodeId, Infallible> {
+        self.plain.origin(server)
+    }
+
+    fn created(&self) -> Result<u64, Infallible> {
+        self.plain.created()
+    }
 }
 
 /// An archive with two features that [`MemoryRows`] lacks.
@@ -185,7 +224,11 @@ impl Store {
                 .map(|name| Ok::<_, ()>(name.into()));
             return history::answer_names(names, fetch, Progress::End).unwrap();
         }
-        let Ok(mut fetched) = history::answer(&self.rows(), fetch, Progress::End);
+        let plain = self.rows();
+        let Ok(mut fetched) = match self.unreadable {
+            Some(stub) => history::answer(&UnreadableRows { plain, stub }, fetch, Progress::End),
+            None => history::answer(&plain, fetch, Progress::End),
+        };
         if fetched.messages.len() > batch && !fetch.is_refill() && !fetch.is_survey() {
             fetched.messages.truncate(batch);
             fetched.progress = Progress::More;

@@ -1,7 +1,7 @@
 //! A server and its replica confirm what they have of each other (`spec/replicas.md`).
 
 use mles_sansio::access::Channels;
-use mles_sansio::history::Retentions;
+use mles_sansio::history::{Retentions, Stub};
 use mles_sansio::internal::protection::{Lack, Protection, protections};
 use mles_sansio::publish::Caller;
 use mles_sansio::{DialFault, Frame, Output, PeerId};
@@ -158,6 +158,26 @@ fn a_change_that_differs_widens_to_its_channel_and_a_new_record_to_all_channels(
         exchange(&mut server, peer, no_changes(2, 2))["repair"],
         "names"
     );
+}
+
+/// V10.3
+#[test]
+fn copies_for_a_replica_are_partial_until_the_archive_has_recorded_its_damage() {
+    let (mut server, replica) = with_replica(Retention::Forever);
+    let other = server.link_with(C, json!({"replica": false}));
+    server.store.records.push(record(A, 1, 1));
+    let (stored, lost) = (Stub::new(9, false), Stub::lost(9));
+    for (peer, unreadable, is_partial) in [
+        (replica, None, false),
+        (replica, Some(stored), true),
+        (replica, Some(lost), false),
+        (other, Some(stored), false),
+    ] {
+        server.store.unreadable = unreadable;
+        let answer = exchange(&mut server, peer, get("", ""));
+        assert_eq!(answer["count"], 1);
+        assert_eq!(answer["partial"] == true, is_partial, "{unreadable:?}");
+    }
 }
 
 /// V10.5

@@ -9,6 +9,7 @@ black_box::pairs!(either_server_recovers_from_an_empty_disk);
 black_box::shared!(
     a_replica_needs_its_settings,
     a_stored_tombstone_outlives_the_log_of_deletions,
+    a_stored_skipped_number_refutes_a_hole_after_a_deletion,
     a_replica_of_a_server_without_an_archive_warns,
     a_peer_supplies_missing_payload_files,
     a_raised_size_limit_brings_evicted_photos_back
@@ -140,5 +141,28 @@ fn a_stored_tombstone_outlives_the_log_of_deletions(binary: &Binary) {
             column(&pages(server, ADMIN, "orders", ""), "payload"),
             ["order 1", "order 3"]
         );
+    }
+}
+
+/// In the sample, number 1 is a message, 2 was a join, and 3 is deleted. The replica believes that it lacks number 2.
+fn a_stored_skipped_number_refutes_a_hole_after_a_deletion(binary: &Binary) {
+    for (change, expected_holes) in [("", 0), ("DROP TABLE skipped", 1)] {
+        let sites = [binary; 2].map(|binary| Site::from_sample(binary, "version-2-skipped"));
+        let open = |site: &Site| rusqlite::Connection::open(&site.file).unwrap();
+        open(&sites[0]).execute_batch(change).unwrap();
+        let add_hole = "DROP TABLE skipped; \
+            INSERT INTO hole SELECT channel, 0, server, 2, ts, ts FROM archived";
+        open(&sites[1]).execute_batch(add_hole).unwrap();
+        let root = sites[0].launch("--keep forever").below(&[]).start();
+        let replica = sites[1]
+            .launch("--keep forever --replica")
+            .below(&[&root])
+            .start();
+        for (site, server) in sites.iter().zip([&root, &replica]) {
+            wait_for_comparison(site, server);
+            let count = "SELECT count(*) FROM hole";
+            let holes = open(site).query_row(count, [], |row| row.get::<_, i64>(0));
+            assert_eq!(holes, Ok(expected_holes), "{change}");
+        }
     }
 }

@@ -254,6 +254,7 @@ fn a_new_machine_continues_where_the_backup_was_made(binary: &Binary) {
     let new = Machine::empty(binary);
     let restored = new.restore(disk.path(), "");
     assert_says(&restored, 0, "These keys are now valid: admin, bob");
+    assert_says(&restored, 0, "revoked or replaced");
     assert_says(
         &restored,
         0,

@@ -71,8 +71,8 @@ impl Restore<'_> {
                 .is_none_or(|saved| saved.latest < own.latest || saved.messages < own.messages)
         });
         has_more.then(|| {
-            "this replica had messages that the backup lacks: to keep them, run 'mles restore' again with the folder \
-             of the previous history file".to_owned()
+            "this replica had messages that the backup lacks: to keep them, run 'mles restore' again with the \
+             before-restore folder that contains the previous history file, before you start the server".to_owned()
         })
     }
 }

@@ -75,7 +75,7 @@ fn lines(status: &Status) -> Vec<String> {
         add("Backup", backup(state));
     }
     let keys = match &status.keys {
-        Some(keys) => format!("{} valid, {} expired", keys.valid, keys.expired),
+        Some(keys) => format!("{} valid, {} expired or revoked", keys.valid, keys.expired),
         None => "no key file".to_owned(),
     };
     add(

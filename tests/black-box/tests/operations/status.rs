@@ -45,6 +45,8 @@ fn reports_figures_and_problems(binary: &Binary) {
     let status = it.status();
     assert_eq!(status["pid"], it.server.id());
     assert_eq!(status["keys"], json!({"valid": 1, "expired": 1}));
+    let text = it.run("status").stdout.join("\n");
+    assert!(text.contains("1 valid, 1 expired or revoked"), "{text}");
     assert_eq!(status["send_rate"], "9/m");
     assert_eq!(it.problems(), [""; 0]);
 

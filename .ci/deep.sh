@@ -13,6 +13,35 @@ other_lints() {
     done
 }
 
+documentation() {
+    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked
+    # The internal libraries are documented only on request.
+    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --lib
+}
+
+# What people build, with the oldest Rust that its Cargo.toml promises, or else that of the workspace.
+oldest_rust() {
+    local package version rust run
+    for package in runtime-smol crates/client; do
+        version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$package/Cargo.toml" Cargo.toml | head -n 1)
+        rust=$PWD/target/rust-$version
+        if [[ $(rustc --version) = "rustc $version."* ]]; then
+            echo "$package: the other tiers use Rust $version"
+            continue
+        elif command -v micromamba > /dev/null; then
+            [ -x "$rust/bin/cargo" ] || micromamba create -y -q -p "$rust" -c conda-forge "rust=$version" > /dev/null
+            run=(env "PATH=$rust/bin:$PATH")
+        elif command -v rustup > /dev/null; then
+            rustup toolchain install --profile minimal "$version"
+            run=(rustup run "$version")
+        else
+            echo "skipped: $package with Rust $version, for this machine has neither micromamba nor rustup"
+            continue
+        fi
+        "${run[@]}" cargo check --locked --target-dir target/oldest-rust --manifest-path "$package/Cargo.toml"
+    done
+}
+
 # Dependencies that are vulnerable, unmaintained or yanked. The result can change without a commit.
 advisories() {
     install_cargo_deny
@@ -82,10 +111,15 @@ recipes() {
     $venv/bin/python -B tests/recipes/packaged/run.py
 }
 
-# The same requests go to ntfy's server and to ours. Alertmanager and Apprise send each of their formats.
+# Unmodified ntfy clients use both servers, and the same requests go to ntfy's server and to ours. Alertmanager and
+# Apprise send each of their formats.
 ntfy_comparison() {
     apt prometheus-alertmanager prometheus-alertmanager
     .ci/ntfy --compare
+}
+
+page_in_chromium() {
+    tests --test servers -- --ignored --test-threads 3 browser::smol::
 }
 
 page_in_firefox() {

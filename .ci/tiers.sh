@@ -1,8 +1,14 @@
 # shellcheck shell=bash
 # The tiers that run for every commit.
 
+# Speeds up rustc. Only for tiers that start no server, because other programs also read this variable.
+compile_with_huge_pages() {
+    export MALLOC_CONF=thp:always,metadata_thp:always
+}
+
 # It shares target/debug with the tests, so build scripts and macros are compiled once.
 rust_lints() {
+    compile_with_huge_pages
     cargo clippy --version || rustup component add clippy rustfmt
     cargo fmt --all --check
     local workspace
@@ -46,6 +52,7 @@ tests() {
 }
 
 build_tests() {
+    compile_with_huge_pages
     tests --no-run
     cargo build --workspace --examples --bins --locked
 }
@@ -66,18 +73,22 @@ tests_with_tools() {
     tests --test ports --test node -- --ignored
 }
 
-page_in_chromium() {
-    tests --test servers -- --ignored --test-threads 3 browser::smol::
+# The main tasks of the chat page, and what its releases have stored. `page_in_chromium` runs all browser tests.
+page_basics() {
+    local names=(two_pages_talk an_invited_friend one_person_on_three_devices a_photo an_author_deletes notifications
+        formatting_stays_text a_new_private_channel scrolling_through_the_archive a_server_that_is_killed
+        the_page_opens_without_the_server two_keys_of_66c5ef0b_are_followed what_an_earlier_page_has_stored
+        what_the_page_of_{69dd6eaa,66c5ef0b,19bd7851}_has_stored)
+    local selection=(--ignored --exact "${names[@]/#/browser::smol::}")
+    if [ "$(tests --test servers -- --list "${selection[@]}" | grep -c ': test$')" != ${#names[@]} ]; then
+        echo "error: page_basics names a test that does not exist: correct its list in .ci/tiers.sh"
+        return 1
+    fi
+    tests --test servers -- --test-threads 3 "${selection[@]}"
 }
 
 simulator_page() {
     CHROMIUM=chromium-headless-shell PYTHONPATH=tests/bench python3 -m unittest discover tests/simulator/tests
-}
-
-documentation() {
-    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked
-    # The internal libraries are documented only on request.
-    RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked --lib
 }
 
 # Programs written for a released commit must still compile.
@@ -99,10 +110,6 @@ javascript_package() {
 # The Python package, and the recipes for sensors.
 python_package() {
     .ci/python unit conformance recipes installed
-}
-
-ntfy_clients() {
-    .ci/ntfy
 }
 
 manual() {
@@ -154,27 +161,4 @@ shipped() {
         echo "a program is the echo server of the tests"
         return 1
     fi
-}
-
-# What people build, with the oldest Rust that its Cargo.toml promises, or else that of the workspace.
-oldest_rust() {
-    local package version rust run
-    for package in runtime-smol crates/client; do
-        version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' "$package/Cargo.toml" Cargo.toml | head -n 1)
-        rust=$PWD/target/rust-$version
-        if [[ $(rustc --version) = "rustc $version."* ]]; then
-            echo "$package: the other tiers use Rust $version"
-            continue
-        elif command -v micromamba > /dev/null; then
-            [ -x "$rust/bin/cargo" ] || micromamba create -y -q -p "$rust" -c conda-forge "rust=$version" > /dev/null
-            run=(env "PATH=$rust/bin:$PATH")
-        elif command -v rustup > /dev/null; then
-            rustup toolchain install --profile minimal "$version"
-            run=(rustup run "$version")
-        else
-            echo "skipped: $package with Rust $version, for this machine has neither micromamba nor rustup"
-            continue
-        fi
-        "${run[@]}" cargo check --locked --target-dir target/oldest-rust --manifest-path "$package/Cargo.toml"
-    done
 }

@@ -18,11 +18,16 @@ public=${CARGO_HOME:-$HOME/.cargo}/mles-public
 v1_version=1.1.6
 v1=${CARGO_HOME:-$HOME/.cargo}/mles-v1-programs
 
-apt() { # COMMAND PACKAGE: installs PACKAGE if there is no COMMAND
-    command -v "$1" > /dev/null && return
+apt() { # COMMAND PACKAGE [COMMAND PACKAGE]...: installs each PACKAGE whose COMMAND is missing
+    local missing=()
+    while [ $# -gt 0 ]; do
+        command -v "$1" > /dev/null || missing+=("$2")
+        shift 2
+    done
+    [ ${#missing[@]} -gt 0 ] || return 0
     [ -n "${apt_updated:-}" ] || apt-get update -qq
     apt_updated=1
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "$2" > /dev/null
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq "${missing[@]}" > /dev/null
 }
 
 openssl_headers() {
@@ -45,18 +50,20 @@ install_cargo_deny() {
 
 # What the ordinary tiers need. The other tiers install their own tools.
 tools() {
-    apt python3 python3
-    apt node nodejs
-    apt npm npm
-    apt chromedriver chromium-driver
-    apt chromium-headless-shell chromium-headless-shell
-    apt pebble pebble
-    apt redis-server redis-server
-    apt fail2ban-regex fail2ban
-    apt valgrind valgrind
-    apt curl curl
-    apt jq jq
-    apt openssl openssl
+    apt python3 python3 \
+        node nodejs \
+        npm npm \
+        chromedriver chromium-driver \
+        chromium-headless-shell chromium-headless-shell \
+        pebble pebble \
+        redis-server redis-server \
+        fail2ban-regex fail2ban \
+        valgrind valgrind \
+        curl curl \
+        jq jq \
+        openssl openssl \
+        faketime faketime \
+        mosquitto_pub mosquitto-clients
     [ -x $venv/bin/python ] || python3 -m venv $venv 2> /dev/null || {
         apt-get install -y -qq python3-venv > /dev/null
         python3 -m venv $venv

@@ -144,7 +144,7 @@ black_box::suite! {
 }
 
 black_box::once! {
-    #![ignore = "needs chromium-driver: run by .ci/run"]
+    #![ignore = "needs chromium-driver"]
     pictures,
     dashboard_picture,
 }

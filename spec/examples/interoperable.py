@@ -131,7 +131,9 @@ class Channel:
         history = sorted([*self.messages, *self.announcements])  # J2.1
         if joiner.sender:
             joiner.sent = max(joiner.sent, self.accepted.get(joiner.sender, 0))
-            reaches_back = any(old.number <= known for old in (history if len(self.messages) < LIMIT else self.messages))
+            reaches_back = any(
+                old.number <= known for old in (history if len(self.messages) < LIMIT else self.messages)
+            )
             reaches_back |= not self.messages and any(old.uid == joiner.uid for old in history)
             gap = {} if since is None or reaches_back else {"gap": True}  # E2.2
             first.append(compact(accepted=joiner.sent, **gap) + "\n")  # E3.2

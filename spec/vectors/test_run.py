@@ -1,4 +1,5 @@
 """What run.py says when a program fails it: python3 -m unittest discover spec/vectors"""
+
 import pathlib
 import subprocess
 import sys
@@ -8,7 +9,7 @@ RUN = [sys.executable, str(pathlib.Path(__file__).with_name("run.py"))]
 
 
 def run(*words):
-    return subprocess.run([*RUN, *words], capture_output=True, text=True, timeout=60)
+    return subprocess.run([*RUN, *words], capture_output=True, text=True, timeout=60, check=False)
 
 
 class Failures(unittest.TestCase):
@@ -23,8 +24,9 @@ class Failures(unittest.TestCase):
         self.assertIn("not a line of JSON: 'hello'", done.stdout)
 
     def test_a_reader_that_has_enough(self):
-        wrong = subprocess.Popen([*RUN, "headers", "--", "sed", "-u", "s/.*/1/"], stdout=subprocess.PIPE,
-                                 stderr=subprocess.PIPE, text=True)
+        wrong = subprocess.Popen(
+            [*RUN, "headers", "--", "sed", "-u", "s/.*/1/"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        )
         self.assertTrue(wrong.stdout.readline().startswith("headers/"))
         wrong.stdout.close()  # As `head -n 1` does.
         self.assertEqual(wrong.stderr.read(), "")

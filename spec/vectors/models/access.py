@@ -1,4 +1,5 @@
 """Which rules apply to a header, and why none does: ../../access.md."""
+
 import re
 import unicodedata
 from typing import Any

@@ -1,4 +1,5 @@
 """Alerts, captions, reactions and mentions: ../../chat.md."""
+
 import re
 import unicodedata
 from collections.abc import Callable
@@ -33,7 +34,9 @@ def is_link(link: str) -> bool:
 
 def are_tags(value: str) -> bool:
     tags = value.split(",")
-    return len(tags) <= 10 and all(1 <= len(tag) <= 32 for tag in tags) and is_solid(value) and not set("()") & set(value)
+    return (
+        len(tags) <= 10 and all(1 <= len(tag) <= 32 for tag in tags) and is_solid(value) and not set("()") & set(value)
+    )
 
 
 def is_priority(name: str) -> bool:
@@ -62,8 +65,13 @@ def read_parts(text: str) -> dict[str, Any]:
     text, link = take_marker(text, "link", is_link)
     first, _, others = text.partition("\n")
     has_title = first[:2] == "**" == first[-2:] and is_title(first[2:-2])
-    return {"title": first[2:-2] if has_title else None, "text": (others if has_title else text).strip(WHITE),
-            "priority": priority or "default", "tags": tags.split(",") if tags else [], "link": link}
+    return {
+        "title": first[2:-2] if has_title else None,
+        "text": (others if has_title else text).strip(WHITE),
+        "priority": priority or "default",
+        "tags": tags.split(",") if tags else [],
+        "link": link,
+    }
 
 
 def written_title(title: str) -> str:

@@ -1,8 +1,13 @@
 """Names in text and behind images: ../../chat.md."""
+
 from typing import Any
 
-MAGIC = [(b"\x89PNG\r\n\x1a\n", "image/png"), (b"\xff\xd8\xff", "image/jpeg"), (b"GIF87a", "image/gif"),
-         (b"GIF89a", "image/gif")]
+MAGIC = [
+    (b"\x89PNG\r\n\x1a\n", "image/png"),
+    (b"\xff\xd8\xff", "image/jpeg"),
+    (b"GIF87a", "image/gif"),
+    (b"GIF89a", "image/gif"),
+]
 END = b"\0mles"
 
 

@@ -15,7 +15,7 @@ GENERATED = f"key=[a-z2-7]{{26}}|secret={SECRET}"
 
 def is_exposed(address: str) -> bool:
     """D2.3"""
-    return bool(re.search(f"%(25)*23.*secret(=|{ENCODED_EQUALS})", address, re.I))
+    return bool(re.search(f"%(25)*23.*secret(=|{ENCODED_EQUALS})", address, re.IGNORECASE))
 
 
 def decoded(fragment: str) -> str:
@@ -31,7 +31,7 @@ def without_tail(fragment: str) -> list[str]:
     """The fields without the tail of step 7."""
     bracket = "" if "%3C" in fragment.split("&")[-1].upper() else "|%3E"
     tail = rf"([{BLANK}.,;:!?)\]}}>\"'*/\\…”’»]|%20|%09|%0A|%0D|%C2%A0|%E2%80%8B{bracket})+\Z"
-    return re.sub(tail, "", fragment, flags=re.I).split("&")
+    return re.sub(tail, "", fragment, flags=re.IGNORECASE).split("&")
 
 
 def repair(text: str) -> tuple[str, str]:
@@ -40,16 +40,15 @@ def repair(text: str) -> tuple[str, str]:
     if re.search(rf"\\#|{FIELD}\\=", text):
         text = re.sub(r"\\([!-/:-@\[-`{-~])", r"\1", text)
     encoded = re.search(f"%(?:25)*23{FIRST_FIELD}", text)
-    if encoded and "#" not in text and not is_exposed(text):
-        if not re.search(r"\?\S*\Z", text[: encoded.start()]):
-            text = text[: encoded.start()] + "#" + text[encoded.end() :]
+    if encoded and "#" not in text and not is_exposed(text) and not re.search(r"\?\S*\Z", text[: encoded.start()]):
+        text = text[: encoded.start()] + "#" + text[encoded.end() :]
     parts = re.split(f"#{FIRST_FIELD}", text, maxsplit=1)
     if len(parts) == 1:
         address, _, fragment = text.partition("#")
         return address, decoded(fragment)
     before, fragment = parts
     address = re.split(r"\s", before)[-1]
-    if scheme := re.search("(https|wss)://", address, re.I):
+    if scheme := re.search("(https|wss)://", address, re.IGNORECASE):
         address = address[scheme.start() :]
     is_embedded = address != before
     first_word = re.split(r"\s", fragment)[0]

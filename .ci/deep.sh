@@ -11,6 +11,9 @@ other_lints() {
     for workspace in examples/async-std-host packaging/cargo; do
         cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --all-targets --locked -- -D warnings
     done
+    # Nothing is linked, so libFuzzer need not be compiled.
+    CUSTOM_LIBFUZZER_PATH=$PWD/target/libunused.a cargo clippy --manifest-path fuzz/Cargo.toml --target-dir target \
+        --lib --bins --test corpus --all-features --locked -- -D warnings
 }
 
 documentation() {
@@ -111,8 +114,16 @@ recipes() {
     $venv/bin/python -B tests/recipes/packaged/run.py
 }
 
-# Unmodified ntfy clients use both servers, and the same requests go to ntfy's server and to ours. Alertmanager and
-# Apprise send each of their formats.
+# The recipes for sensors, with MicroPython and Mosquitto, and the guide's bot with the installed Python package.
+python_recipes() {
+    .ci/python recipes installed
+}
+
+ntfy_clients() {
+    .ci/ntfy
+}
+
+# The same requests go to ntfy's server and to ours. Alertmanager and Apprise send each of their formats.
 ntfy_comparison() {
     apt prometheus-alertmanager prometheus-alertmanager
     .ci/ntfy --compare

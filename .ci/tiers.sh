@@ -73,14 +73,16 @@ tests_with_tools() {
     tests --test ports --test node -- --ignored
 }
 
-# The main tasks of the chat page, and what its releases have stored. `page_in_chromium` runs all browser tests.
+# The main tasks of the chat page, and what its releases have stored. `page_in_chromium` tests the rest too.
 page_basics() {
     local names=(two_pages_talk an_invited_friend one_person_on_three_devices a_photo an_author_deletes notifications
         formatting_stays_text a_new_private_channel scrolling_through_the_archive a_server_that_is_killed
         the_page_opens_without_the_server two_keys_of_66c5ef0b_are_followed what_an_earlier_page_has_stored
         what_the_page_of_{69dd6eaa,66c5ef0b,19bd7851}_has_stored)
     local selection=(--ignored --exact "${names[@]/#/browser::smol::}")
-    if [ "$(tests --test servers -- --list "${selection[@]}" | grep -c ': test$')" != ${#names[@]} ]; then
+    local listed
+    listed=$(tests --test servers -- --list "${selection[@]}")
+    if [ "$(grep -c ': test$' <<< "$listed")" != ${#names[@]} ]; then
         echo "error: page_basics names a test that does not exist: correct its list in .ci/tiers.sh"
         return 1
     fi
@@ -107,9 +109,8 @@ javascript_package() {
     .ci/javascript-package
 }
 
-# The Python package, and the recipes for sensors.
 python_package() {
-    .ci/python unit conformance recipes installed
+    .ci/python unit conformance
 }
 
 manual() {

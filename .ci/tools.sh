@@ -61,9 +61,7 @@ tools() {
         valgrind valgrind \
         curl curl \
         jq jq \
-        openssl openssl \
-        faketime faketime \
-        mosquitto_pub mosquitto-clients
+        openssl openssl
     [ -x $venv/bin/python ] || python3 -m venv $venv 2> /dev/null || {
         apt-get install -y -qq python3-venv > /dev/null
         python3 -m venv $venv

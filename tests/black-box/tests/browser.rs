@@ -35,7 +35,7 @@ use self::{
 };
 
 black_box::suite! {
-    #![ignore = "needs chromium-driver: run by .ci/run deep"]
+    #![ignore = "needs chromium-driver: run by .ci/run page_in_chromium"]
     two_pages_talk,
     writing,
     who_has_written,

@@ -1,14 +1,8 @@
 # shellcheck shell=bash
 # The tiers that run for every commit.
 
-# Speeds up rustc. Only for tiers that start no server, because other programs also read this variable.
-compile_with_huge_pages() {
-    export MALLOC_CONF=thp:always,metadata_thp:always
-}
-
 # It shares target/debug with the tests, so build scripts and macros are compiled once.
 rust_lints() {
-    compile_with_huge_pages
     cargo clippy --version || rustup component add clippy rustfmt
     cargo fmt --all --check
     local workspace
@@ -52,7 +46,6 @@ tests() {
 }
 
 build_tests() {
-    compile_with_huge_pages
     tests --no-run
     cargo build --workspace --examples --bins --locked
 }

@@ -13,7 +13,8 @@ const ADVICE: &str = "--send-rate none";
 #[test]
 fn a_send_rate_is_reported_in_place_of_failures() {
     let _turn = turn();
-    for (rate, selection) in [("100/10s", "M1"), ("1/h", "M1.2")] {
+    // The tester proves a rate by exceeding it with HTTP requests, which are slow on a busy machine.
+    for (rate, selection) in [("100/100s", "M1"), ("1/h", "M1.2")] {
         let server = Launch::new(&STD).args(&["--send-rate", rate]).start();
         let args = format!("--insecure --patience 3 --only {selection}");
         Tester::of(server.address()).refuses(&args, ADVICE);

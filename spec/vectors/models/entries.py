@@ -82,10 +82,8 @@ def resume(history: list[Json], limit: int, uid: str, since: str) -> Json:
     joins = [entry for entry in history if entry.get("join")]
     reaches_back = (
         any(map(is_covered, messages))  # E2.2
-        or len(messages) < limit
-        and any(map(is_covered, joins))
-        or not messages
-        and any(entry["uid"] == uid for entry in joins)
+        or (len(messages) < limit and any(map(is_covered, joins)))
+        or (not messages and any(entry["uid"] == uid for entry in joins))
     )
     return {"replay": [entry["at"] for entry in history if not is_covered(entry)], "gap": not reaches_back}
 

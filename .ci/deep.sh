@@ -119,6 +119,7 @@ python_recipes() {
     .ci/python recipes installed
 }
 
+# Unmodified ntfy clients use both servers.
 ntfy_clients() {
     .ci/ntfy
 }

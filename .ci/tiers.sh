@@ -66,7 +66,7 @@ tests_with_tools() {
     tests --test ports --test node -- --ignored
 }
 
-# The main tasks of the chat page, and what its releases have stored. `page_in_chromium` tests the rest too.
+# The main tasks of the chat page, and what its releases have stored. `page_in_chromium` tests the whole page.
 page_basics() {
     local names=(two_pages_talk an_invited_friend one_person_on_three_devices a_photo an_author_deletes notifications
         formatting_stays_text a_new_private_channel scrolling_through_the_archive a_server_that_is_killed

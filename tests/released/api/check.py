@@ -14,7 +14,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from surface import describe
+from surface import describe, is_promise
 from workspace import Workspace
 
 HERE = Path(__file__).resolve().parent
@@ -37,7 +37,8 @@ def record(root: Path, releases: Path) -> None:
     if git("status", "--porcelain", "--untracked-files=no"):
         sys.exit("error: the checkout has uncommitted changes, so its API may differ from that of the commit")
     file = releases / f"{git('rev-parse', 'HEAD')[:8]}.txt"
-    lines = sorted(describe(Workspace(root), set()), key=lambda line: (line.split()[1], line))
+    promises = filter(is_promise, describe(Workspace(root), set()))
+    lines = sorted(promises, key=lambda line: (line.split()[1], line))
     file.write_text("".join(f"{line}\n" for line in lines), "utf-8")
     print(file)
 

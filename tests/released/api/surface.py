@@ -40,6 +40,13 @@ def describe(workspace: Workspace, released: set[str]) -> set[str]:
     return set(Surface(workspace, names).lines())
 
 
+def is_promise(line: str) -> bool:
+    """Whether a new record contains this line. No program can use an `impl` block that names an internal type."""
+    kind, path, *_ = line.split()
+    subject = line.partition(" with ")[0] if kind == "impl" else path
+    return "(private)::" not in subject
+
+
 def namespace(target: Item | str) -> str:
     is_value = isinstance(target, Item) and target.kind in ("function", "constant", "static")
     return "value" if is_value else "type"

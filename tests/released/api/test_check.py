@@ -44,6 +44,11 @@ BREAKS = {
 
 COMPATIBLE = {
     "plumbing": ("#[doc(hidden)] pub mod internal { pub fn f() {} }", ""),
+    "internal_type": (
+        """pub struct S; pub mod internal { #[derive(Clone)] pub struct I; impl I { pub fn f() {} }
+        impl From<I> for super::S { fn from(_: I) -> Self { Self } } }""",
+        "pub struct S;",
+    ),
     "additions": ("pub struct S;", "#[derive(Clone)] pub struct S; impl S { pub fn f() {} } pub fn f() {}"),
     "open_struct": ("pub struct S { pub a: u8, b: u8 }", "pub struct S { pub a: u8, pub c: u8, d: u8 }"),
     "open_enum": ("#[non_exhaustive] pub enum E { A }", "#[non_exhaustive] pub enum E { A, B }"),

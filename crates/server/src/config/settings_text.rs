@@ -6,7 +6,6 @@ use std::ffi::OsStr;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use toml::de::DeTable;
 
 use super::settings;
@@ -25,13 +24,12 @@ impl SettingsText {
 
     /// Replaces or appends a setting. An existing line keeps its name.
     pub(crate) fn set(&mut self, key: &str, values: &[impl AsRef<OsStr>]) {
-        let values = Vec::from_iter(values.iter().map(|value| value.as_ref().to_string_lossy()));
+        let values = Vec::from_iter(values.iter().map(|value| quoted(value.as_ref())));
         let found = self.find(key);
         let key = found.as_ref().map_or(key, |(name, _)| name);
-        // TOML reads the strings and arrays of JSON.
         let line = match &values[..] {
-            [value] => format!("{key} = {}", json!(value)),
-            values => format!("{key} = {}", json!(values)),
+            [value] => format!("{key} = {value}"),
+            values => format!("{key} = [{}]", values.join(",")),
         };
         match found {
             Some((_, span)) => self.0.replace_range(span, &line),
@@ -66,9 +64,35 @@ impl SettingsText {
     }
 }
 
+/// A TOML string, without the characters that TOML forbids or that end a line in a file.
+fn quoted(value: &OsStr) -> String {
+    let escape = |letter: char| match letter {
+        '"' | '\\' => format!("\\{letter}"),
+        '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}' | '\u{2029}' | '\u{feff}' => {
+            format!("\\u{:04x}", u32::from(letter))
+        }
+        _ => letter.to_string(),
+    };
+    format!(
+        "\"{}\"",
+        String::from_iter(value.to_string_lossy().chars().map(escape))
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn every_character_of_a_value_survives_in_a_file() {
+        let value = String::from_iter('\0'..='\u{ffff}');
+        let mut text = SettingsText::default();
+        text.set("alarm-channel", &[&value]);
+        let read = mles_common::io::text::decode(text.0.as_bytes());
+        let table = DeTable::parse(str::from_utf8(&read).unwrap()).unwrap();
+        let found = table.get_ref().values().next().unwrap().get_ref();
+        assert!(found.as_str() == Some(&value));
+    }
 
     #[test]
     fn only_the_named_setting_changes() {

@@ -29,15 +29,27 @@ pub(crate) fn preview(
     filter: &MessageFilter,
     on_wait: impl FnMut(),
 ) -> Result<Preview, String> {
-    let Counted { matches, names } = server.count_with_names(filter, on_wait)?;
+    let Counted {
+        matches,
+        names,
+        unlabelled,
+    } = server.count_with_names(filter, on_wait)?;
     let times = [("Since", filter.since), ("Before", filter.before)].into_iter();
     let mut notes = Vec::from_iter(times.filter_map(|(label, time)| describe_time(label, time?)));
     if !names.is_empty() {
-        let list = Vec::from_iter(names.iter().map(|name| format!("{name:?}"))).join(", ");
+        let list = quoted(&names);
         notes.push(match matches.channels.saturating_sub(names.len() as u64) {
             0 => format!("Channels: {list}"),
             more => format!("Channels: {list}, and {more} more"),
         });
+    }
+    if !unlabelled.is_empty() {
+        notes.push(format!(
+            "warning: this user may have sent more, because messages that came from a replica or a \
+             peer, or without a personal key, have no label. To delete such messages, use --name. \
+             Their senders include {}.",
+            quoted(&unlabelled)
+        ));
     }
     let channel = filter.channel.as_deref().unwrap_or_default();
     let is_pattern = channel.contains(['*', ',']) || wildcard_warning([channel]).is_some();
@@ -111,6 +123,10 @@ pub fn has_label(server: &Client, who: &str) -> bool {
     server
         .ask_briefly(&request, REPEAT, TIMEOUT)
         .unwrap_or(true)
+}
+
+fn quoted(names: &[String]) -> String {
+    Vec::from_iter(names.iter().map(|name| format!("{name:?}"))).join(", ")
 }
 
 fn describe_time(label: &str, micros: u64) -> Option<String> {

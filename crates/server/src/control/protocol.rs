@@ -149,6 +149,9 @@ pub(super) struct Counted {
     /// The first channels. A server of version 0.2.0 names none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) names: Vec<String>,
+    /// Senders of messages that a label cannot select. Servers before version 0.5.0 name none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) unlabelled: Vec<String>,
 }
 
 /// Such as `3 messages on 1 channel`.

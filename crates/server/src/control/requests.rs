@@ -58,6 +58,7 @@ fn count(filter: MessageFilter, backend: &impl Backend) -> Result<Counted, Strin
     Ok(Counted {
         matches: matches(&count),
         names: count.names,
+        unlabelled: count.unlabelled,
     })
 }
 

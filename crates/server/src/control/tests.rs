@@ -147,6 +147,7 @@ fn an_erase_is_limited_to_what_was_counted() {
                 messages,
                 channels: 1,
                 names: Vec::new(),
+                unlabelled: Vec::new(),
                 newest: 99,
             },
             disk_error: Some("the disk is full"),

@@ -1,13 +1,13 @@
 //! Selects messages by a filter, and turns them into deletions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use mles_sansio::history::{Deletion, IdRange};
 use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
 
 use crate::Node;
 
-/// Limit on the channels that a [`Count`] names.
+/// Limit on the channels, and on the senders, that a [`Count`] names.
 const NAMES_MAX: usize = 20;
 
 /// Selects messages. A message must match every field that is present.
@@ -77,6 +77,8 @@ pub(crate) struct Count {
     pub(crate) channels: u64,
     /// The first channels in alphabetical order.
     pub(crate) names: Vec<String>,
+    /// Senders of messages that may belong to [`Filter::who`], but have no label here.
+    pub(crate) unlabelled: Vec<String>,
     /// The time of the newest one. As [`Filter::until`], it keeps later messages out of a confirmed deletion.
     pub(crate) newest: u64,
 }
@@ -130,6 +132,8 @@ pub(crate) struct Selection {
     runs: BTreeMap<Name, BTreeMap<EntryId, Deletion>>,
     /// The sender of the message that the filter names by its id.
     pub(crate) author: Option<Name>,
+    /// See [`Count::unlabelled`].
+    unlabelled: BTreeSet<String>,
     /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
     spared: BTreeMap<(Name, u64), u64>,
     /// Whether messages were left out, because the file may lack a correction of their dates.
@@ -151,6 +155,10 @@ impl Selection {
 
     pub(crate) fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
         if !filter.matches(it) {
+            let who = it.who.or(filter.who.as_deref());
+            if self.unlabelled.len() < NAMES_MAX && filter.matches(&Candidate { who, ..*it }) {
+                self.unlabelled.insert(it.uid.to_owned());
+            }
             if filter.selects_oldest() {
                 let spared = self
                     .spared
@@ -191,6 +199,7 @@ impl Selection {
                 .take(NAMES_MAX)
                 .map(ToString::to_string)
                 .collect(),
+            unlabelled: self.unlabelled.iter().cloned().collect(),
             newest: runs().map(|run| run.newest).max().unwrap_or(0),
         }
     }

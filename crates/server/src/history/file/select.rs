@@ -34,7 +34,7 @@ fn select_from_window(
     visit: &mut dyn FnMut(Candidate<'_>),
 ) -> Result<(), Trouble> {
     let select = "SELECT entry.id, name FROM entry JOIN channel ON channel.id = entry.channel \
-                  WHERE name = ifnull(?1, name) AND uid = ifnull(?2, uid) AND (?3 IS NULL OR who = ?3)";
+                  WHERE name = ifnull(?1, name) AND uid = ifnull(?2, uid) AND ifnull(who = ?3, 1)";
     let mut select = connection.prepare(select)?;
     let mut rows = select.query([&filter.channel, &filter.name, &filter.who])?;
     let mut uids = HashSet::new();

@@ -9,6 +9,7 @@
 //! | `copy` | both | the copied files, and their version |
 //! | `list` | main | the file of invited replicas |
 //! | `receipts` | main | remembers which version each replica has |
+//! | `callers` | main | notices when two machines use one invitation |
 //! | `service` | main | answers the replicas, and knows their state |
 //! | `client` | replica | the connection to the main server |
 //! | `follower` | replica | the thread that keeps the copy current |
@@ -18,6 +19,7 @@ use ring::digest::{SHA256, digest};
 
 use crate::control::SettingsCopyStatus;
 
+mod callers;
 pub(crate) mod client;
 mod config;
 pub(crate) mod copy;

@@ -58,7 +58,11 @@ impl Monitor {
         }
         let path = record::path(settings.config.history_file.as_ref()?);
         let saved = Record::read(&path);
-        let record = saved.clone().unwrap_or_default();
+        let mut record = saved.clone().unwrap_or_default();
+        if invited_as.is_some() && record.is_invited == Some(false) {
+            // The replicas of a former main server now belong to its successor.
+            record.replicas.clear();
+        }
         let name = invited_as.map(str::to_owned).or(record.name);
         let mut own = Profile::default();
         own.name = name.unwrap_or_else(|| record::default_name(&path)).into();

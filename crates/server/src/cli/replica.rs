@@ -71,7 +71,8 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let draft = Draft::read(&installed.config_file, variables)?;
     let settings = draft.settings()?;
-    if settings.invitation.is_some() {
+    // A replica may still list the replicas that it had as a main server.
+    if settings.invitation.is_some() && !matches!(options.action, Action::Remove) {
         return Err(
             "this server is a replica: run the command on its main server"
                 .to_owned()

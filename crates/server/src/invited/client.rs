@@ -26,9 +26,19 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(300);
 /// Limit on a reply, without its copy.
 const REPLY_MAX: usize = 1 << 20;
 
-pub(super) const OTHER_VERSION: &str = "it is not a Mles server that supports this replica: check its address, and upgrade both servers";
-const REFUSED: &str = "it does not know this invitation: if it has lost its data, run 'mles backup' here and 'mles restore \
-                       --revive-keys' there; otherwise run 'mles replica add' there and 'mles setup --replica' here";
+pub(super) enum Error {
+    OtherVersion,
+    NotInvited,
+    /// The server does not vouch for the certificate, which may be that of its proxy.
+    OtherCertificate,
+    Other(String),
+}
+
+impl From<String> for Error {
+    fn from(why: String) -> Self {
+        Self::Other(why)
+    }
+}
 
 type Connection = (TcpStream, ClientConnection);
 
@@ -44,27 +54,70 @@ pub(crate) struct Client<'a> {
 pub(super) struct Idle(Option<Connection>);
 
 impl Client<'_> {
+    /// The first request of a new replica.
     pub(crate) fn terms(&self) -> Result<Terms, String> {
-        let secret = self.invitation.secret.clone();
-        let reply = self.ask(&Request::Terms { secret }, &mut Idle::default())?;
-        Ok(wire::split(&reply)
-            .ok_or_else(|| self.about(OTHER_VERSION))?
-            .0)
+        let ask = || {
+            self.require_route()?;
+            let secret = self.invitation.secret.clone();
+            let reply = self.ask(&Request::Terms { secret }, &mut Idle::default())?;
+            Ok(wire::split(&reply).ok_or(Error::OtherVersion)?.0)
+        };
+        ask().map_err(|error| {
+            if let Error::NotInvited = error {
+                let why = "it does not know this invitation: copy the line again, or run 'mles replica add' there";
+                return self.about(why.to_owned().into());
+            }
+            self.about(error)
+        })
     }
 
     pub(super) fn poll(&self, report: Report, idle: &mut Idle) -> Result<Vec<u8>, String> {
         let secret = self.invitation.secret.clone();
         self.ask(&Request::Poll { secret, report }, idle)
+            .map_err(|error| self.about(error))
     }
 
-    pub(super) fn about(&self, why: &str) -> String {
+    pub(super) fn about(&self, error: Error) -> String {
+        let why = match &error {
+            Error::OtherVersion => {
+                "it is not a Mles server that supports this replica: check its address, and upgrade both servers"
+            }
+            Error::NotInvited => {
+                "it does not know this invitation: if it has lost its data, run 'mles backup' here and 'mles restore \
+                 --revive-keys' there; otherwise run 'mles replica add' there and 'mles setup --replica' here"
+            }
+            Error::OtherCertificate => {
+                "its certificate is not trusted, and belongs to a proxy or another program: add peer-ca or \
+                 peer-fingerprint to this machine's settings"
+            }
+            Error::Other(why) => why,
+        };
         format!("the main server {}: {why}", self.address)
     }
 
-    fn ask(&self, request: &Request, idle: &mut Idle) -> Result<Vec<u8>, String> {
+    /// At a wrong address, a server may publish what it receives. Only the right route refuses to
+    /// vouch for an empty fingerprint, so this request goes ahead of the secret.
+    fn require_route(&self) -> Result<(), Error> {
+        let request = Request::Vouch(self.challenge(String::new())?);
+        match self.exchange(&mut self.dial_verified()?, &request, REPLY_MAX) {
+            Err(Error::OtherCertificate) => Ok(()),
+            Err(error) => Err(error),
+            Ok(_) => Err(Error::OtherVersion),
+        }
+    }
+
+    fn challenge(&self, fingerprint: String) -> Result<Challenge, String> {
+        Ok(Challenge {
+            name: self.invitation.name.clone(),
+            nonce: new_secret()?,
+            fingerprint,
+        })
+    }
+
+    fn ask(&self, request: &Request, idle: &mut Idle) -> Result<Vec<u8>, Error> {
         let exchange = |mut connection| {
             let reply = self.exchange(&mut connection, request, REPLY_MAX + copy::BYTES_MAX)?;
-            Ok::<_, String>((connection, reply))
+            Ok::<_, Error>((connection, reply))
         };
         // The server may have closed an idle connection.
         let reused = idle
@@ -72,43 +125,36 @@ impl Client<'_> {
             .take()
             .and_then(|connection| exchange(connection).ok());
         let answered = reused.map_or_else(|| exchange(self.dial_verified()?), Ok);
-        let (connection, reply) = answered.map_err(|why| self.about(&why))?;
+        let (connection, reply) = answered?;
         idle.0 = Some(connection);
         Ok(reply)
     }
 
-    fn dial_verified(&self) -> Result<Connection, String> {
+    fn dial_verified(&self) -> Result<Connection, Error> {
         let verified = |socket| self.encrypt(socket, self.trust.tls(SystemRoots::Fallback)?);
-        verified(self.dial()?).or_else(|untrusted| {
-            let vouched = self
-                .ask_to_vouch()
-                .map_err(|why| if why == REFUSED { why } else { untrusted });
-            self.trust.vouch(vouched?);
-            verified(self.dial()?)
+        verified(self.dial()?).or_else(|_| {
+            self.trust.vouch(self.ask_to_vouch()?);
+            Ok(verified(self.dial()?)?)
         })
     }
 
     /// Anyone may be at the other end of this connection, so it carries no secret.
-    fn ask_to_vouch(&self) -> Result<[u8; 32], String> {
+    fn ask_to_vouch(&self) -> Result<[u8; 32], Error> {
         let mut connection = self.encrypt(
             self.dial()?,
             client_config(&Trust::Anyone, TrustHints::PEERS)?,
         )?;
         let shown = connection.1.peer_certificates().and_then(<[_]>::first);
-        let challenge = Challenge {
-            name: self.invitation.name.clone(),
-            nonce: new_secret()?,
-            fingerprint: fingerprint(shown.ok_or("it has no certificate")?),
-        };
+        let challenge = self.challenge(fingerprint(shown.ok_or(Error::OtherVersion)?))?;
         let proof = self.exchange(
             &mut connection,
             &Request::Vouch(challenge.clone()),
             REPLY_MAX,
         )?;
         if proof != challenge.proof(&self.invitation.hash()) {
-            return Err(REFUSED.to_owned());
+            return Err(Error::NotInvited);
         }
-        parse_fingerprint(&challenge.fingerprint)
+        Ok(parse_fingerprint(&challenge.fingerprint)?)
     }
 
     fn dial(&self) -> Result<TcpStream, String> {
@@ -130,7 +176,7 @@ impl Client<'_> {
         (socket, tls): &mut Connection,
         request: &Request,
         max: usize,
-    ) -> Result<Vec<u8>, String> {
+    ) -> Result<Vec<u8>, Error> {
         let page = match self.address.uri.path().trim_end_matches('/') {
             "" => "/mles",
             page => page,
@@ -151,12 +197,11 @@ impl Client<'_> {
         let (status, framing) = read_status(&mut input)?;
         *input.get_mut().sock = DeadlineStream::new(&*socket, Instant::now() + BODY_TIMEOUT);
         match status {
-            200 => read_body(input, framing, max),
-            400 | 404 => Err(OTHER_VERSION.to_owned()),
-            403 => Err(REFUSED.to_owned()),
-            _ => Err(format!(
-                "it answers with HTTP {status}: run 'mles status' there"
-            )),
+            200 => Ok(read_body(input, framing, max)?),
+            400 | 404 | 405 => Err(Error::OtherVersion),
+            403 => Err(Error::NotInvited),
+            409 => Err(Error::OtherCertificate),
+            _ => Err(format!("it answers with HTTP {status}: run 'mles status' there").into()),
         }
     }
 }

@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::address::Address;
 use mles_common::io::file::{self, NamedFile, with_suffix};
+use mles_common::io::random;
 use mles_common::io::thread::lock;
 use mles_sansio::Key;
 use serde::{Deserialize, Serialize};
 
-use super::client::{Client, Idle, OTHER_VERSION};
+use super::client::{Client, Error, Idle};
 use super::copy::{self, Version};
 use super::invitation::Invitation;
 use super::wire::{self, Report, Update, Verdict};
@@ -83,6 +84,7 @@ struct Progress {
     idle: Idle,
     failure: Option<String>,
     size: usize,
+    run: Option<u64>,
 }
 
 impl Follower {
@@ -130,7 +132,10 @@ impl Follower {
     }
 
     pub(crate) fn start(self: Arc<Self>, restarter: Arc<Restarter>) -> Result<Trigger, String> {
-        let mut progress = Progress::default();
+        let mut progress = Progress {
+            run: random::nonce().ok().map(|nonce| nonce as u64),
+            ..Progress::default()
+        };
         let mut backoff = Duration::ZERO;
         periodic::start("replica", Duration::ZERO, move |_| {
             let mut poll = || self.poll(&mut progress, &restarter);
@@ -172,6 +177,7 @@ impl Follower {
         let report = Report {
             stored: stored.map(|bundle| Version::of(&bundle)),
             failure: progress.failure.clone(),
+            run: progress.run,
         };
         let client = Client {
             address: &self.address,
@@ -180,7 +186,7 @@ impl Follower {
         };
         let reply = client.poll(report, &mut progress.idle)?;
         let (update, files) =
-            wire::split::<Update>(&reply).ok_or_else(|| client.about(OTHER_VERSION))?;
+            wire::split::<Update>(&reply).ok_or_else(|| client.about(Error::OtherVersion))?;
         let stored = self.store(&update, files);
         progress.failure = stored.clone().err();
         stored?;

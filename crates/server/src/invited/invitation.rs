@@ -37,7 +37,12 @@ impl Invitation {
             };
             Address::parse(&invitation.url()).ok().map(|_| invitation)
         };
-        parse(text::unquoted(text::lossy(&text::decode(bytes)).trim())).ok_or_else(|| {
+        // A narrow terminal adds white space, and a sentence adds punctuation.
+        let line = text::lossy(&text::decode(bytes)).replace(text::is_blank, "");
+        let line = line
+            .trim_end_matches(['.', ',', ';', '!'])
+            .trim_matches('`');
+        parse(text::unquoted(line)).ok_or_else(|| {
             format!("this is not the invitation of a replica: copy the whole line from mles replica add, beginning with {PREFIX}")
         })
     }

@@ -2,16 +2,19 @@
 
 use std::collections::HashMap;
 use std::fmt;
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
 
 use mles_common::io::file::NamedFile;
 use mles_common::io::thread::lock;
 use mles_common::tls::fingerprint;
 
+use super::callers::{Callers, REUSED};
 use super::copy::{self, Version};
 use super::list::{self, Entry};
 use super::receipts::{self, Receipts};
-use super::wire::{Challenge, Request, Terms, Update, Verdict};
+use super::wire::{Challenge, Report, Request, Terms, Update, Verdict};
 use super::{State, sha256, to_json};
 use crate::backup::bundle::{Bundle, DATA};
 use crate::config::Settings;
@@ -19,6 +22,9 @@ use crate::config::inventory::Inventory;
 use crate::observe::metrics::Meter;
 use crate::program::startup::Startup;
 use crate::tls::CertificateResolver;
+
+/// Anyone can cause a refusal, so the log gets at most one in this time.
+const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(600);
 
 pub(crate) struct Replicas {
     /// It is read for each request, so a change needs no restart.
@@ -29,8 +35,9 @@ pub(crate) struct Replicas {
     meter: Weak<Meter>,
     /// Its lock also ensures that only one bundle is being collected at a time.
     receipts: Mutex<Receipts>,
-    /// Why the last poll of each replica has failed, by its name.
-    failures: Mutex<HashMap<String, Option<String>>>,
+    /// By the hash of each replica's secret.
+    callers: Mutex<HashMap<String, Callers>>,
+    last_logged_refusal: Mutex<Option<Instant>>,
 }
 
 /// It contains secrets.
@@ -74,11 +81,20 @@ impl Replicas {
             certificates: ready.certificates.shown().clone(),
             meter: Arc::downgrade(&ready.meter),
             receipts: Mutex::new(Receipts::read(directory)),
-            failures: Mutex::default(),
+            callers: Mutex::default(),
+            last_logged_refusal: Mutex::default(),
         }))
     }
 
-    pub(crate) fn answer(&self, request: &[u8]) -> Result<Vec<u8>, Refusal> {
+    pub(crate) fn answer(&self, request: &[u8], client: IpAddr) -> Result<Vec<u8>, Refusal> {
+        let answer = self.execute(request, client);
+        if let Err(Refusal::NotInvited) = answer {
+            self.log_refusal(client);
+        }
+        answer
+    }
+
+    fn execute(&self, request: &[u8], client: IpAddr) -> Result<Vec<u8>, Refusal> {
         match serde_json::from_slice(request).map_err(|_| Refusal::Malformed)? {
             Request::Vouch(challenge) => self.vouch(&challenge),
             Request::Terms { secret } => {
@@ -88,18 +104,37 @@ impl Replicas {
                     ..self.terms.clone()
                 }))
             }
-            Request::Poll { secret, mut report } => {
-                let replica = self.admit(&secret)?;
-                let reply = self.update(&replica, report.stored).unwrap_or_else(|why| {
-                    let why = on_main_server(&why);
-                    report.failure = Some(why.clone());
-                    self.reply(Verdict::Failed(why))
-                });
+            Request::Poll { secret, report } => {
+                let reply = self.poll(&self.admit(&secret)?, report, client);
                 // A replica that was removed in the meantime must not get the file with the next peer key.
                 self.admit(&secret)?;
-                lock(&self.failures).insert(replica.name, report.failure);
                 Ok(reply)
             }
+        }
+    }
+
+    fn poll(&self, replica: &Entry, report: Report, client: IpAddr) -> Vec<u8> {
+        if !self.callers(replica, |callers| callers.admit(report.run, Instant::now())) {
+            return self.reply(Verdict::Failed(REUSED.to_owned()));
+        }
+
+        let updated = self
+            .update(replica, report.stored, client)
+            .map_err(|why| on_main_server(&why));
+        let failure = updated.as_ref().err().cloned().or(report.failure);
+        self.callers(replica, |callers| callers.failure = failure);
+        updated.unwrap_or_else(|why| self.reply(Verdict::Failed(why)))
+    }
+
+    fn callers<T>(&self, replica: &Entry, work: impl FnOnce(&mut Callers) -> T) -> T {
+        work(lock(&self.callers).entry(replica.hash.clone()).or_default())
+    }
+
+    fn log_refusal(&self, client: IpAddr) {
+        let mut last = lock(&self.last_logged_refusal);
+        if last.is_none_or(|last| last.elapsed() >= REFUSAL_LOG_INTERVAL) {
+            *last = Some(Instant::now());
+            tracing::warn!("--replicas: refused {client}, whose invitation is unknown or removed");
         }
     }
 
@@ -131,7 +166,12 @@ impl Replicas {
         Some(storage.health.archive?.bytes)
     }
 
-    fn update(&self, replica: &Entry, stored: Option<Version>) -> Result<Vec<u8>, String> {
+    fn update(
+        &self,
+        replica: &Entry,
+        stored: Option<Version>,
+        client: IpAddr,
+    ) -> Result<Vec<u8>, String> {
         let mut receipts = lock(&self.receipts);
         let bundle = self.collect();
         receipts.forget_if_lost();
@@ -160,6 +200,10 @@ impl Replicas {
         );
         let mut reply = self.reply(Verdict::Replace);
         copy::compose(bundle, &mut reply)?;
+        if self.callers(replica, |callers| callers.address.replace(client)) != Some(client) {
+            let name = &replica.name;
+            tracing::info!("sending the settings and keys to the replica {name} at {client}");
+        }
         Ok(reply)
     }
 
@@ -188,10 +232,13 @@ impl Replicas {
         let entries = list::read(&self.list)?;
         let mut receipts = lock(&self.receipts);
         let present = self.collect().map(|bundle| Version::of(&bundle));
-        let failures = lock(&self.failures);
+        let callers = lock(&self.callers);
         let states = entries.into_iter().map(|Entry { name, hash }| {
             let receipt = receipts.of(&hash);
-            let failure = failures.get(&name).cloned().flatten();
+            let failure = callers.get(&hash).and_then(|callers| {
+                let reuse = callers.is_reused(Instant::now()).then(|| REUSED.to_owned());
+                reuse.or(callers.failure.clone())
+            });
             let state = match (&present, &receipt.stored, failure) {
                 (Err(why), ..) => State::Failed(on_main_server(why)),
                 (.., Some(why)) => State::Failed(why),

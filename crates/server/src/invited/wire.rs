@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::copy::Version;
 
-/// Below `/mles`.
+/// Below the address of the chat page.
 pub(crate) const PATH: &str = "/-/replica";
 pub(crate) const REQUEST_MAX: u64 = 16 << 10;
 
@@ -53,6 +53,8 @@ pub(super) struct Report {
     pub(super) stored: Option<Version>,
     /// Why the replica could not store the last copy.
     pub(super) failure: Option<String>,
+    /// A random number for each start of the replica. Version 0.4.0 sends none.
+    pub(super) run: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -25,6 +25,8 @@ const SAVE_INTERVAL: u64 = 3600;
 pub(super) struct Record {
     /// A replica's own name. The host name of a container changes with each upgrade.
     pub(super) name: Option<String>,
+    /// Whether an invited replica has written the record. Version 0.4.0 does not say.
+    pub(super) is_invited: Option<bool>,
     pub(super) replicas: Vec<Replica>,
 }
 
@@ -75,6 +77,7 @@ impl Record {
         });
         Self {
             name: (report.is_replica && !report.is_invited).then(|| report.own.name.to_string()),
+            is_invited: Some(report.is_invited),
             replicas: replicas.collect(),
         }
     }

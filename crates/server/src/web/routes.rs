@@ -8,11 +8,13 @@ use super::channels::Channels;
 use super::message::{Request, from_bytes, is_read, redirect_to_folder};
 use super::requests::Reply;
 use super::{Web, changed_link};
+use crate::invited;
 
 /// The first route that returns a reply answers the request (Q1.2).
 const ROUTES: &[Route] = &[
     BuiltIn(has_secret, exposed_secret), // any path with the secret of a private channel
     Optional(proxy),                     // the prefixes of --proxy
+    Threaded(is_replica, replica),       // any path that ends with /-/replica
     Threaded(has_hash, changed_link),    // /%23channel=…
     Optional(website),                   // the files of --wwwroot
     Threaded(is_folder, page_folder),    // /mles
@@ -53,6 +55,7 @@ pub(super) fn needs_thread(head: &Head<'_>) -> bool {
 struct Context<'a> {
     web: &'a Web,
     admission: &'a Admission,
+    accepted: Option<&'a Accepted>,
     /// The path without a leading `/mles`. The built-in routes answer with and without that prefix.
     path: &'a str,
     /// The HTTP API, if the path is below `/mles/` and this server has the API.
@@ -74,6 +77,7 @@ pub(super) fn respond(
     let cx = Context {
         web,
         admission,
+        accepted,
         path: path(request.head),
         api: below.and(api),
         ntfy: api.filter(|(channels, _)| channels.ntfy.is_some() && !is_ours),
@@ -105,6 +109,11 @@ fn path<'b>(head: &Head<'b>) -> &'b str {
 
 fn has_secret(head: &Head<'_>) -> bool {
     head.is_changed_link()
+}
+
+/// A proxy may remove any part of the path. The body contains a secret, so no route may publish it.
+fn is_replica(head: &Head<'_>) -> bool {
+    head.method() == "POST" && head.path().ends_with(invited::wire::PATH)
 }
 
 fn has_hash(head: &Head<'_>) -> bool {
@@ -147,6 +156,11 @@ fn exposed_secret(_: &Context<'_>, _: &mut Request<'_, '_>) -> Option<Reply> {
 
 fn proxy(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
     cx.web.proxies.respond(request).map(Reply::Response)
+}
+
+fn replica(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {
+    let (channels, accepted) = cx.web.channels.get().zip(cx.accepted)?;
+    Some(channels.respond(request, invited::wire::PATH, accepted))
 }
 
 fn changed_link(cx: &Context<'_>, request: &mut Request<'_, '_>) -> Option<Reply> {

@@ -19,6 +19,7 @@ use crate::cli::shared::terminal::say;
 use crate::config::layer::Env;
 use crate::config::units::{MIB, show_size};
 use crate::config::{Exit, Settings};
+use crate::history::base::health::FREE_MIN;
 use crate::invited::client::Client;
 use crate::invited::invitation::{self, Invitation};
 use crate::invited::wire::Terms;
@@ -187,12 +188,12 @@ fn disk_warning(settings: &Settings, terms: &Terms) -> Option<String> {
     let mut places = settings.inventory.history_file.as_ref()?.ancestors();
     let disk = places.find_map(|path| rustix::fs::statvfs(path).ok())?;
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
-    (free < terms.keep_bytes.max(terms.archive_bytes)).then(|| {
+    (free.saturating_sub(FREE_MIN) < terms.keep_bytes.max(terms.archive_bytes)).then(|| {
         let [free, size] = [free / MIB, terms.archive_bytes.div_ceil(MIB)];
         format!(
-            "the archive contains {size}MiB and may grow to {}, but this disk has only {free}MiB free: make room, or \
-             put history-file on a larger disk",
-            show_size(terms.keep_bytes)
+            "the archive contains {size}MiB and may grow to {}, and {} must stay free, but this disk has only \
+             {free}MiB free: make room, or put history-file on a larger disk",
+            show_size(terms.keep_bytes), show_size(FREE_MIN)
         )
     })
 }

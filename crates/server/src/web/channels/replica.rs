@@ -15,7 +15,7 @@ impl Channels {
         let read = request.body.take(REQUEST_MAX).read_to_end(&mut body);
         read.map_err(|_| Response::text(408, "The request body did not arrive."))?;
         let replicas = self.replicas.as_ref().ok_or(Refusal::NotInvited);
-        let reply = replicas.and_then(|replicas| replicas.answer(&body));
+        let reply = replicas.and_then(|replicas| replicas.answer(&body, request.client));
         let reply = reply.map_err(|refusal| match refusal {
             Refusal::Malformed => Response::text(400, "This server does not know the request."),
             Refusal::NotInvited => {

@@ -58,10 +58,10 @@ readme_tests() {
     bash -c "$command"
 }
 
-# Tests that need more than Rust: Python, a certificate authority, a database.
+# Tests that need more than Rust: Python, a certificate authority, a database, root.
 tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
-        python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files
+        python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root::
     tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
     tests --test ports --test node -- --ignored
 }

@@ -60,6 +60,7 @@ tools() {
         fail2ban-regex fail2ban \
         valgrind valgrind \
         curl curl \
+        faketime faketime \
         jq jq \
         openssl openssl
     [ -x $venv/bin/python ] || python3 -m venv $venv 2> /dev/null || {

@@ -9,6 +9,7 @@ use mles_common::client::chat::strip_name;
 use mles_common::client::secret::{could_be_private, looks_sealed};
 use mles_sansio::{Entry, Kind};
 use mles_server::history::contents::export;
+use mles_server::internal::at_destination;
 
 use crate::chat::files::Attachment;
 use crate::progress::with_progress;
@@ -37,7 +38,7 @@ pub(crate) fn run(file: &Path, channel: &str, path: &Path) -> Result<ExitCode, S
         format!("cannot write to '{shown}': {error}; fix that, and repeat the command to continue")
     };
     let mut files = Files {
-        folder: Folder::open(path).map_err(cannot_write)?,
+        folder: at_destination(path, || Folder::open(path)).map_err(cannot_write)?,
         retractions,
         could_be_private: could_be_private(channel),
         counts: Counts::default(),
@@ -45,7 +46,7 @@ pub(crate) fn run(file: &Path, channel: &str, path: &Path) -> Result<ExitCode, S
     let mut written = Ok(());
     let read = with_progress("Saving files", |_| {
         export(file, channel, |entry| {
-            written = files.save(entry);
+            written = at_destination(path, || files.save(entry));
             written.is_ok()
         })
     });
@@ -59,7 +60,7 @@ pub(crate) fn run(file: &Path, channel: &str, path: &Path) -> Result<ExitCode, S
         "files saved in '{shown}': {saved} (already there: {present}, retracted: {retracted})"
     ));
     written
-        .and_then(|()| files.folder.sync())
+        .and_then(|()| at_destination(path, || files.folder.sync()))
         .map_err(cannot_write)?;
     read.and(surveyed)?;
     match encrypted {

@@ -10,6 +10,7 @@ use clap::CommandFactory;
 use crate::config::layer::Env;
 use crate::config::{CommandConfig, ControlCommand, Exit};
 use crate::program::startup::quit;
+use crate::user::User;
 
 mod backup;
 mod channels;
@@ -37,26 +38,35 @@ mod who;
 
 use Action::{Client, Control, History, Run};
 use shared::terminal::exit_code;
+use shared::{hint, owner};
 
 /// In the order of the help.
 const COMMANDS: &[Row] = &[
     row::<talk::Talk>("talk", Client(talk::load)),
     row::<publish::Pub>("pub", Client(publish::load)),
     row::<subscribe::Sub>("sub", Client(subscribe::load)),
-    row::<setup::Options>("setup", Run(setup::run)),
-    row::<invite::Invite>("invite", Run(invite::run)).listed_with("setup"),
-    row::<grant::Options>("grant", Run(grant::run)).listed_with("setup"),
+    row::<setup::Options>("setup", Run(setup::run)).editing(),
+    row::<invite::Invite>("invite", Run(invite::run))
+        .editing()
+        .listed_with("setup"),
+    row::<grant::Options>("grant", Run(grant::run))
+        .editing()
+        .listed_with("setup"),
     row::<secret::Options>("secret", Run(secret::run)),
     row::<backup::Options>("backup", Run(backup::run)),
     row::<restore::Options>("restore", Run(restore::run)).listed_with("backup"),
-    row::<replica::Options>("replica", Run(replica::run)).listed_with("backup"),
+    row::<replica::Options>("replica", Run(replica::run))
+        .editing()
+        .listed_with("backup"),
     row::<history::History>("history", History).listed_with("backup"),
     row::<status::Status>("status", Control(status::load)),
     row::<who::Who>("who", Control(who::load)).listed_with("status"),
     row::<channels::Channels>("channels", Control(channels::load)).listed_with("status"),
     row::<messages::Messages>("messages", Control(messages::load)).listed_with("status"),
     row::<kick::Kick>("kick", Control(kick::load)),
-    row::<revoke::Revoke>("revoke", Control(revoke::load)).listed_with("kick"),
+    row::<revoke::Revoke>("revoke", Control(revoke::load))
+        .editing()
+        .listed_with("kick"),
     row::<restart::Restart>("restart", Control(restart::load)).listed_with("kick"),
     row::<trust_clock::TrustClock>("trust-clock", Control(trust_clock::load)).listed_with("status"),
     row::<erase::Erase>("erase", Run(erase::run)).listed_with("kick"),
@@ -68,6 +78,9 @@ struct Row {
     action: Action,
     /// The command whose line this one shares in `mles -h`, which must fit into 24 lines.
     listed_with: Option<&'static str>,
+    /// Whether the command changes files that the settings name. If the server's user can change
+    /// the settings, root runs such a command as that user.
+    edits_files: bool,
 }
 
 const fn row<Options: CommandFactory>(name: &'static str, action: Action) -> Row {
@@ -76,10 +89,23 @@ const fn row<Options: CommandFactory>(name: &'static str, action: Action) -> Row
         options: shared::arguments::of::<Options>,
         action,
         listed_with: None,
+        edits_files: false,
     }
 }
 
 impl Row {
+    const fn editing(mut self) -> Self {
+        self.edits_files = true;
+        self
+    }
+
+    fn user(&self) -> Result<User, String> {
+        match self.edits_files.then(hint::config_file).flatten() {
+            Some(file) => owner::of_path(&file),
+            None => Ok(User::CALLER),
+        }
+    }
+
     const fn listed_with(mut self, other: &'static str) -> Self {
         self.listed_with = Some(other);
         self
@@ -150,9 +176,16 @@ pub fn run_command(
         Run(run) => run(args, env),
         Client(load) => Ok(client(&load(args, env)?)),
         Control(load) => Ok(control(&load(args, env)?)?),
-        History => Ok(history(&history::load(args)?)?),
+        History => {
+            let request = history::load(args)?;
+            Ok(history::run_as_owner(&request, history)?)
+        }
     };
-    Some(execute().unwrap_or_else(|failure| match failure {
+    let executed = row
+        .user()
+        .map_err(Failure::from)
+        .and_then(|user| user.act(execute));
+    Some(executed.unwrap_or_else(|failure| match failure {
         Failure::Usage(exit) => quit(&exit),
         Failure::Error(line) => exit_code(Err(line)),
     }))

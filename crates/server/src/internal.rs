@@ -27,6 +27,7 @@ pub use crate::keys::grant::{Grant, Granted};
 pub use crate::keys::patterns::{text_of, wildcard_warning};
 pub use crate::keys::replace::Replacement;
 pub use crate::time::warn_of_unknown_zone;
+pub use crate::user::at_destination;
 
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
 /// if the result is wrong.

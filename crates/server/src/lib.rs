@@ -37,6 +37,8 @@ mod backup;
 mod cli;
 pub mod config;
 pub mod control;
+#[cfg(feature = "history")]
+mod disk;
 mod driver;
 #[cfg(feature = "echo")]
 #[path = "../../../tests/autobahn/echo.rs"]
@@ -62,6 +64,7 @@ mod silence;
 mod test_dir;
 mod time;
 pub mod tls;
+mod user;
 pub mod web;
 
 pub use accept::AcceptContext;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use black_box::{Binary, Ended, Launch, Response, Server, TempDir};
 use serde_json::Value;
 
+mod as_root;
 mod backups;
 mod clocks;
 mod daily_backups;
@@ -21,6 +22,7 @@ mod protection;
 mod recovery;
 mod renamed_settings;
 mod replicas;
+mod restore_conflicts;
 mod restores;
 mod revivals;
 mod routes;

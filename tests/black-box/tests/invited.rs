@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use black_box::{Binary, Ended, Response, Server, fingerprint, header};
 use serde_json::json;
 
+mod life;
 pub(crate) mod machine;
 
 use machine::Machine;
@@ -30,6 +31,8 @@ black_box::shared!(
     a_copy_with_wrong_names_is_not_saved,
     a_small_machine_gets_warnings,
     errors_change_nothing,
+    no_path_publishes_the_secret_of_an_invitation,
+    a_reused_invitation_is_reported,
     the_peer_key_of_a_network_is_not_replaced,
     the_files_of_the_first_format_are_read,
 );
@@ -554,4 +557,54 @@ fn the_files_of_the_first_format_are_read(binary: &Binary) {
     main.wait_for_copy("spare", "current");
     assert!(spare.read("history.db-main-copy").contains(key_in(&bob)));
     assert_eq!(replica.log().count("new peer key"), 0);
+}
+
+fn no_path_publishes_the_secret_of_an_invitation(binary: &Binary) {
+    let main = Machine::with_settings(binary, "keep = '1y'\nntfy = true\n");
+    let port = black_box::unused_port();
+    let server = main.start_on(port);
+    let invitation = main.output(&format!(
+        "replica add spare --url https://localhost:{port}/chat/"
+    ));
+    let secret = invitation.split([':', '@']).nth(2).unwrap();
+    for path in ["/-/replica", "/chat/-/replica", "/mles/mles/-/replica"] {
+        let request = json!({"request": "terms", "secret": secret}).to_string();
+        assert!(
+            ask(&server, &format!("POST {path}"), &request)
+                .text()
+                .contains("peer_key")
+        );
+    }
+
+    let spare = Machine::empty(binary);
+    let mistyped = spare.accept(invitation.replace('@', "0@"));
+    assert_says(&mistyped, 1, "copy the line again");
+    assert_says(
+        &spare.accept(invitation.replace("spare", "other")),
+        1,
+        "copy the line again",
+    );
+    server.wait_for_warning(&["invitation is unknown"]);
+    let (start, end) = invitation.split_at(40);
+    spare.accept(format!("{start} {end}.")).assert_code(0);
+    let _replica = spare.start_on(0);
+    main.wait_for_copy("spare", "current");
+    server
+        .log()
+        .wait_for("sending the settings and keys to the replica spare at");
+    assert!(server.history("-").is_empty());
+}
+
+fn a_reused_invitation_is_reported(binary: &Binary) {
+    let main = Machine::empty(binary);
+    let (_server, _) = main.start_main();
+    let (first, _replica) = main.add_replica("spare");
+    let second = Machine::empty(binary);
+    second
+        .accept(first.read("replica.invitation"))
+        .assert_code(0);
+    let _other = second.start_on(0);
+    for machine in [&main, &second] {
+        machine.wait_for_output("status", "two machines use its invitation");
+    }
 }

@@ -193,7 +193,11 @@ fn backup(backup: &BackupStatus) -> String {
             }
         };
     };
-    let disk = if backup.shares_disk {
+    let disk = if backup.is_missing {
+        ", but the server can't find it there now"
+    } else if backup.is_temporary {
+        ", on a temporary file system"
+    } else if backup.shares_disk {
         ", on the server's own disk"
     } else {
         ""

@@ -32,7 +32,7 @@ const DATA_FILES: [&str; 7] = [
 ];
 
 /// The server reads no larger file.
-const FILE_MAX: u64 = 128 << 20;
+pub(super) const FILE_MAX: u64 = 128 << 20;
 
 #[derive(Default)]
 pub(crate) struct Bundle {
@@ -224,13 +224,21 @@ pub(super) fn parse_keys(content: &[u8]) -> Result<KeyList, String> {
 
 /// Refuses pipes and devices, which could block.
 pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
-    let found = path.metadata()?;
-    if !found.is_file() || found.len() > FILE_MAX {
-        return Err(io::Error::other(
-            "it is not a regular file of at most 128 MiB",
-        ));
-    }
+    require_file(&path.metadata()?, FILE_MAX)?;
+    read_open(File::open(path)?, FILE_MAX)
+}
+
+pub(super) fn read_open(file: File, max: u64) -> io::Result<Vec<u8>> {
+    require_file(&file.metadata()?, max)?;
     let mut content = Vec::new();
-    File::open(path)?.take(FILE_MAX).read_to_end(&mut content)?;
+    file.take(max).read_to_end(&mut content)?;
     Ok(content)
+}
+
+fn require_file(found: &fs::Metadata, max: u64) -> io::Result<()> {
+    if !found.is_file() || found.len() > max {
+        let why = format!("it is not a regular file of at most {} MiB", max >> 20);
+        return Err(io::Error::other(why));
+    }
+    Ok(())
 }

@@ -1,22 +1,22 @@
 //! The process that a server starts for its daily backup.
 
 use std::io::{self, BufRead, ErrorKind};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use mles_common::io::random;
 use mles_common::io::thread::{SERVICE, spawn};
 use rustix::process::geteuid;
 
-use super::at;
 use super::folder::{self, Daily, Manifest};
 use super::record::Record;
 use super::save::{self, Destination, MARKER};
+use super::{at, room};
 use crate::config::inventory::Inventory;
+use crate::disk::Disk;
 use crate::history::contents::snapshot::lacks_room;
+use crate::user::User;
 
-const DAYS_KEPT: u64 = 7;
-const WEEKS_KEPT: u64 = 4;
+const DAYS_KEPT: u32 = 7;
+const WEEKS_KEPT: u32 = 4;
 
 /// Reads the server's inventory from stdin, and ends the process when stdin closes.
 pub(crate) fn run(directory: &Path) -> Result<(), String> {
@@ -30,75 +30,96 @@ pub(crate) fn run(directory: &Path) -> Result<(), String> {
     spawn("lifeline", SERVICE, watch).map_err(|error| format!("cannot start a thread: {error}"))?;
     let _ = rustix::process::nice(10); // Messages matter more.
 
-    let record = Record::read(&inventory);
-    require_disk(directory, &record)?;
-    let destination =
-        Destination::open(directory, &drop).map_err(|error| explain(directory, &error))?;
-    let server = match record.server {
-        Some(server) => server,
-        None => format!(
-            "{:032x}",
-            random::nonce().map_err(|error| error.to_string())?
-        ),
-    };
+    require_disk(directory, &inventory)?;
+    let destination = Destination::open(directory, User::CALLER, &drop)
+        .map_err(|error| explain(directory, &error))?;
     // If the record can't be written, each retry would make another backup, and displace the older ones.
-    Record::update(&inventory, |record| record.server = Some(server.clone()))?;
-    let number = series(directory, &server)
-        .last()
-        .map_or(0, |last| last.number + 1);
+    let record = destination.begin(&inventory)?;
+    let earlier = series(directory, &inventory);
     let daily = Daily {
-        server: server.clone(),
-        number,
+        server: record.server.unwrap_or_default(),
+        number: earlier
+            .last()
+            .map_or(0, |last| last.number.saturating_add(1)),
     };
-    let saved = loop {
-        let saved = destination.save(Some(daily.clone()), &inventory, &drop);
-        let series = series(directory, &server);
-        match saved {
-            Err(why) if lacks_room(&why) => to_make_room(&series, destination.room(&inventory))
-                .ok_or(why)?
-                .remove()?,
-            saved => break saved?,
+
+    let save = || {
+        destination.save(
+            record.lineage.clone(),
+            Some(daily.clone()),
+            &inventory,
+            &drop,
+        )
+    };
+    let saved = match save() {
+        // Snapshots can keep the space of removed files, so a removal that was in vain is the last.
+        Err(why) if lacks_room(&why) && !record.has_made_room => {
+            let spare = to_make_room(&earlier, &destination, &inventory).ok_or(why)?;
+            Record::update(&inventory, |record| record.has_made_room = true)?;
+            spare.into_iter().try_for_each(Backup::remove)?;
+            save()?
         }
+        saved => saved?,
     };
+
     saved.recorded?;
-    outdated(&series(directory, &server)).try_for_each(Backup::remove)?;
+    outdated(&series(directory, &inventory)).try_for_each(Backup::remove)?;
     saved.made.incompleteness().map_or(Ok(()), Err)
 }
 
 /// Without its disk, a backup would land on the disk below the mount point, and protect nothing.
-fn require_disk(directory: &Path, record: &Record) -> Result<(), String> {
-    let was_used = record.daily_in(directory).is_some();
-    let has_lost_marker = was_used && matches!(directory.join(MARKER).try_exists(), Ok(false));
-    if has_lost_marker {
-        let directory = directory.display();
-        return Err(format!(
-            "the disk of '{directory}' seems not to be mounted; mount it, or run 'mles backup {directory}' once to \
-             accept the disk that is there"
-        ));
-    }
-    Ok(())
+fn require_disk(directory: &Path, inventory: &Inventory) -> Result<(), String> {
+    let record = Record::read(inventory);
+    let Some(last) = record.daily_in(directory).filter(|last| !last.is_temporary) else {
+        return Ok(());
+    };
+    let disk = Disk::of(directory);
+    let has_moved = last
+        .mount_point
+        .as_ref()
+        .is_some_and(|point| *point != disk.mount_point);
+
+    let shown = directory.display();
+    let alternative = if has_moved && !last.shares_disk && save::shares_disk(&disk, inventory) {
+        "change the setting backup".to_owned()
+    } else if matches!(directory.join(MARKER).try_exists(), Ok(false)) {
+        format!("run 'mles backup {shown}' once to accept the disk that is there")
+    } else {
+        return Ok(());
+    };
+    Err(format!(
+        "the disk of '{shown}' seems not to be mounted; mount it, or {alternative}"
+    ))
 }
 
 fn explain(directory: &Path, error: &io::Error) -> String {
     let shown = directory.display();
-    if error.kind() == ErrorKind::PermissionDenied {
-        let user = geteuid().as_raw();
-        format!(
-            "the server may not write to '{shown}'; run 'sudo install -d -m 700 -o {user} {shown}', or mount a disk \
-             without owners, such as exFAT, with uid={user},umask=077"
-        )
-    } else if error.kind() == ErrorKind::ReadOnlyFilesystem {
-        format!(
-            "'{shown}' is read-only; if systemd runs the server, add ReadWritePaths=-{shown} with 'systemctl edit mles'"
-        )
-    } else {
-        save::explain(directory, error)
+    if error.kind() == ErrorKind::ReadOnlyFilesystem {
+        return format!(
+            "'{shown}' is read-only for the server; check its disk, or choose a directory such as /var/backups/mles"
+        );
     }
+    if error.kind() != ErrorKind::PermissionDenied {
+        return save::explain(directory, error);
+    }
+
+    let is_closed = |folder: &&Path| folder.exists() && !folder.join(".").exists();
+    if let Some(closed) = directory.ancestors().skip(1).find(is_closed) {
+        let closed = closed.display();
+        return format!(
+            "the server may not enter '{closed}'; choose a directory outside it, such as /var/backups/mles"
+        );
+    }
+    let user = geteuid().as_raw();
+    format!(
+        "the server may not write to '{shown}'; check that its disk is mounted, and then run 'sudo install -d -m 700 -o \
+         {user} {shown}', or mount a disk without owners, such as exFAT, with uid={user},umask=077"
+    )
 }
 
 struct Backup {
     folder: PathBuf,
-    number: u64,
+    number: u32,
     messages: u64,
     is_good: bool,
 }
@@ -110,14 +131,15 @@ impl Backup {
     }
 }
 
-/// The daily backups of one server, oldest first.
-fn series(directory: &Path, server: &str) -> Vec<Backup> {
+/// The daily backups from which this server descends, oldest first.
+fn series(directory: &Path, inventory: &Inventory) -> Vec<Backup> {
+    let lineage = Record::read(inventory).lineage;
     let own = |folder: PathBuf| {
         let manifest = Manifest::read(&folder).ok()?;
-        let number = manifest
-            .daily
-            .filter(|daily| daily.server == server)?
-            .number;
+        let Daily { server, number } = manifest.daily?;
+        if lineage.count(&server)? < manifest.lineage.count(&server)? {
+            return None;
+        }
         Some(Backup {
             folder,
             number,
@@ -140,34 +162,26 @@ fn removable(series: &[Backup]) -> impl Iterator<Item = &Backup> {
     })
 }
 
-/// The oldest backup, if removals can make room for another backup like the newest one. A backup with far more messages
-/// stays, because the server may have lost its data.
-fn to_make_room(series: &[Backup], room: i128) -> Option<&Backup> {
+/// The oldest backups, if their removal makes room for the next one.
+fn to_make_room<'a>(
+    series: &'a [Backup],
+    destination: &Destination,
+    inventory: &Inventory,
+) -> Option<Vec<&'a Backup>> {
     let newest = series.last()?;
-    let spare =
-        Vec::from_iter(removable(series).filter(|backup| backup.messages / 2 <= newest.messages));
-    let gain: i128 = spare
-        .iter()
-        .map(|backup| unshared_bytes(&backup.folder))
-        .sum();
-    spare
-        .first()
-        .copied()
-        .filter(|_| room + gain >= unshared_bytes(&newest.folder))
-}
+    let previous = destination.previous(inventory).unwrap_or_default();
+    // A backup with far more messages stays, because the server may have lost its data.
+    let is_spare = |backup: &&Backup| {
+        backup.messages / 2 <= newest.messages && !previous.starts_with(&backup.folder)
+    };
+    let mut spare = Vec::from_iter(removable(series).filter(is_spare));
 
-fn unshared_bytes(path: &Path) -> i128 {
-    match path.symlink_metadata() {
-        Ok(found) if found.is_dir() => path
-            .read_dir()
-            .into_iter()
-            .flatten()
-            .flatten()
-            .map(|entry| unshared_bytes(&entry.path()))
-            .sum(),
-        Ok(found) if found.nlink() == 1 => found.len().into(),
-        Ok(_) | Err(_) => 0,
-    }
+    let folders = spare.iter().map(|backup| &*backup.folder);
+    spare.truncate(room::count_to_free(
+        room::shortfall(destination, inventory)?,
+        folders,
+    )?);
+    Some(spare)
 }
 
 fn outdated(series: &[Backup]) -> impl Iterator<Item = &Backup> {
@@ -187,7 +201,7 @@ mod tests {
     use super::*;
 
     /// The numbers that are left after 100 daily backups.
-    fn kept(is_good: fn(u64) -> bool) -> Vec<u64> {
+    fn kept(is_good: fn(u32) -> bool) -> Vec<u32> {
         let mut series = Vec::new();
         for number in 0..100 {
             series.push(Backup {
@@ -205,20 +219,6 @@ mod tests {
     #[test]
     fn seven_daily_and_four_weekly_backups_stay() {
         assert_eq!(kept(|_| true), [70, 77, 84, 91, 93, 94, 95, 96, 97, 98, 99]);
-    }
-
-    #[test]
-    fn a_full_disk_costs_a_backup_only_if_that_helps() {
-        let disk = crate::test_dir::TestDir::new();
-        std::fs::write(disk.path().join("file"), [0; 100]).unwrap();
-        let series = [(0, 900), (1, 10), (2, 10), (3, 10)].map(|(number, messages)| Backup {
-            folder: disk.path().to_owned(),
-            number,
-            messages,
-            is_good: true,
-        });
-        let removed = |room| to_make_room(&series, room).map(|backup| backup.number);
-        assert_eq!([0, -100, -101].map(removed), [Some(1), Some(1), None]);
     }
 
     #[test]

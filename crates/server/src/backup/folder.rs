@@ -1,6 +1,7 @@
 //! The folder of one backup, and its manifest.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -8,11 +9,13 @@ use std::path::{Path, PathBuf};
 use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
 use ring::digest::{Context, SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use super::at;
 use super::bundle::{self, Named};
+use super::lineage::Lineage;
+use super::{at, medium};
 use crate::history::contents::snapshot::{
     create_private, create_private_folder, sync_and_uncache, sync_folder,
 };
@@ -20,6 +23,9 @@ use crate::history::contents::snapshot::{
 pub(super) const MANIFEST: &str = "backup.json";
 pub(super) const HISTORY: &str = "history.db";
 pub(super) const FORMAT: u32 = 1;
+
+/// It has room for about 25,000 certificates.
+const MANIFEST_MAX: u64 = 4 << 20;
 
 /// The extensions of a folder that is being written, and of one that is being removed.
 pub(super) const PARTIAL: &str = "partial";
@@ -39,33 +45,67 @@ pub(super) struct Manifest {
     pub(super) history_origin: Option<PathBuf>,
     pub(super) has_unknown_loss: bool,
     pub(super) daily: Option<Daily>,
+    #[serde(default)]
+    pub(super) lineage: Lineage,
+    /// For a replica's backup, when its copy of the settings and keys has arrived.
+    pub(super) copied: Option<i64>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Daily {
+pub(super) struct Daily {
     pub(super) server: String,
-    pub(super) number: u64,
+    pub(super) number: u32,
+}
+
+#[derive(Debug)]
+pub(super) enum ManifestError {
+    NewerFormat,
+    Damaged(String),
 }
 
 impl Manifest {
-    pub(super) fn read(folder: &Path) -> Result<Self, String> {
-        let path = folder.join(MANIFEST);
-        let bytes = bundle::read(&path).map_err(at(&path))?;
-        let fields: serde_json::Value = serde_json::from_slice(&bytes).map_err(at(&path))?;
-        if fields["format"].as_u64() > Some(FORMAT.into()) {
-            return Err(at(folder)(
-                "a newer version of Mles has made this backup: install that version",
-            ));
+    pub(super) fn read(folder: &Path) -> Result<Self, ManifestError> {
+        #[derive(Deserialize)]
+        struct Head {
+            format: u64,
         }
-        let manifest = Self::deserialize(fields).map_err(at(&path))?;
+
+        let path = folder.join(MANIFEST);
+        let damaged = |why: &dyn Display| ManifestError::Damaged(at(&path)(why));
+        let bytes = medium::open(&path).and_then(|file| bundle::read_open(file, MANIFEST_MAX));
+        let bytes = bytes.map_err(|error| damaged(&error))?;
+        if serde_json::from_slice(&bytes).is_ok_and(|head: Head| head.format > FORMAT.into()) {
+            return Err(ManifestError::NewerFormat);
+        }
+
+        let mut manifest: Self = serde_json::from_slice(&bytes).map_err(|error| damaged(&error))?;
         let mut named = manifest.named.values().flatten();
         if !manifest.files.keys().all(|name| bundle::stays_inside(name))
             || !named.all(|file| bundle::is_portable(&file.name))
         {
-            return Err(at(&path)("it names a file outside the backup"));
+            return Err(damaged(&"it names a file outside the backup"));
+        }
+        // Version 0.4.0 has counted only daily backups.
+        if let Some(daily) = manifest
+            .daily
+            .as_ref()
+            .filter(|_| manifest.lineage.is_empty())
+        {
+            manifest.lineage = Lineage::of(&daily.server, daily.number);
         }
         Ok(manifest)
     }
+}
+
+/// The time in a name that starts like that of a backup, in seconds since 1970.
+pub(super) fn time_in_name(path: &Path) -> Option<i64> {
+    let date = path
+        .file_name()?
+        .to_str()?
+        .strip_prefix("mles-")?
+        .get(.."2027-01-31-120000".len())?;
+    let time = TimeZone::UTC.to_timestamp(DateTime::strptime(DATE, date).ok()?);
+    Some(time.ok()?.as_second())
 }
 
 /// A name with this time, or with the next second that is free.
@@ -77,7 +117,7 @@ pub(super) fn dated(directory: &Path, prefix: &str, time: Timestamp) -> PathBuf 
         .expect("a directory is finite")
 }
 
-/// The folders with the name of a backup and this extension, oldest first.
+/// The folders with the name of a backup and this extension, by name.
 pub(super) fn list(directory: &Path, extension: &str) -> Vec<PathBuf> {
     let is_backup = |path: &PathBuf| {
         let date = path

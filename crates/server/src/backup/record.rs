@@ -1,12 +1,12 @@
-//! What a server remembers of its backups. The status reads this file instead of the backups, whose disk may hang.
+//! What a server remembers of its backups.
 
-use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::{self, NamedFile, with_suffix};
 use serde::{Deserialize, Serialize};
 
 use super::at;
+use super::lineage::Lineage;
 use crate::config::inventory::Inventory;
 
 const BYTES_MAX: u64 = 1 << 20;
@@ -14,8 +14,11 @@ const BYTES_MAX: u64 = 1 << 20;
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Record {
-    /// The id in this server's daily backups.
+    /// This server's id in the lineage. The next backup chooses one if there is none.
     pub(super) server: Option<String>,
+    pub(crate) lineage: Lineage,
+    /// Whether old backups were removed for a daily backup that has not succeeded yet.
+    pub(super) has_made_room: bool,
     /// The last backup without damage.
     pub(crate) last_good: Option<Made>,
     pub(super) last_daily: Option<Made>,
@@ -29,6 +32,9 @@ pub(crate) struct Made {
     pub(crate) time: i64,
     /// Whether the backup is on the disk of the server's data.
     pub(crate) shares_disk: bool,
+    /// Whether the backup vanishes with a restart.
+    pub(crate) is_temporary: bool,
+    pub(super) mount_point: Option<PathBuf>,
     pub(crate) damage: Vec<String>,
 }
 
@@ -51,7 +57,13 @@ impl Record {
     /// A server without a readable record has no known backup.
     pub(crate) fn read(inventory: &Inventory) -> Self {
         let bytes = path(inventory).and_then(|path| NamedFile::new("", path).read(BYTES_MAX).ok());
-        serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default()
+        let mut record: Self =
+            serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default();
+        // Version 0.4.0 has stored no count, so its whole series becomes an ancestor.
+        if let Some(server) = record.server.take_if(|_| record.lineage.is_empty()) {
+            record.lineage = Lineage::of(&server, u32::MAX);
+        }
+        record
     }
 
     #[cfg_attr(
@@ -67,24 +79,12 @@ impl Record {
         let mut record = Self::read(inventory);
         change(&mut record);
         let bytes = serde_json::to_vec_pretty(&record).map_err(at(&path))?;
-        file::replace(&path, &bytes).map_err(at(&path))?;
-        if rustix::process::geteuid().is_root() {
-            // The server must be able to read what an operator has written with sudo.
-            let history = inventory
-                .history_file
-                .as_ref()
-                .and_then(|file| file.metadata().ok());
-            let owned = history.map_or_else(|| path.with_file_name(".").metadata(), Ok);
-            owned
-                .and_then(|owned| lchown(&path, Some(owned.uid()), Some(owned.gid())))
-                .map_err(at(&path))?;
-        }
-        Ok(())
+        file::replace(&path, &bytes).map_err(at(&path))
     }
 }
 
 /// Servers can share a data directory, but not a history file.
-fn path(inventory: &Inventory) -> Option<PathBuf> {
+pub(super) fn path(inventory: &Inventory) -> Option<PathBuf> {
     match &inventory.history_file {
         Some(file) => Some(with_suffix(file, "-backups.json")),
         None => Some(inventory.data_directory.as_ref()?.join("backups.json")),

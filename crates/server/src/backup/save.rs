@@ -6,28 +6,34 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use mles_common::io::random;
 use rustix::fs::{FlockOperation, flock};
 
 use super::at;
 use super::bundle::Bundle;
 use super::folder::{self, Daily, FORMAT, HISTORY, MANIFEST, Manifest, PARTIAL, REMOVED};
+use super::lineage::Lineage;
 use super::record::{Made, Record};
 use crate::config::inventory::Inventory;
+use crate::disk::{Disk, RESERVE};
+use crate::history::base::health::FREE_MIN;
 use crate::history::base::location::{folder_of, loss_marks, target};
-use crate::history::base::platform::Machine;
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::{Snapshot, sync_folder};
-
-/// The free space that a backup leaves on the disk of the server's data, in bytes.
-const RESERVE: u64 = 1 << 30;
+use crate::invited::copy;
+use crate::invited::follower::Access;
+use crate::user::User;
 
 /// This empty file shows that the right disk is mounted.
 pub(super) const MARKER: &str = ".mles-backups";
 
 /// A directory of backups, in which no other backup is being written.
 pub(crate) struct Destination {
-    directory: PathBuf,
+    pub(super) directory: PathBuf,
+    disk: Disk,
+    /// The user who reads the server's files. The current user writes the backup.
+    owner: User,
     _lock: File,
 }
 
@@ -41,7 +47,11 @@ pub(crate) struct Saved {
 
 impl Destination {
     /// Creates the directory, but none above it, because those may be on a disk that is not mounted.
-    pub(crate) fn open(directory: &Path, progress: OnProgress<'_>) -> io::Result<Self> {
+    pub(crate) fn open(
+        directory: &Path,
+        owner: User,
+        progress: OnProgress<'_>,
+    ) -> io::Result<Self> {
         let directory = std::path::absolute(directory)?;
         if !directory.is_dir() {
             if directory.parent().is_some_and(is_unused_mount_point) {
@@ -63,13 +73,26 @@ impl Destination {
             File::create_new(directory.join(MARKER))?;
         }
         Ok(Self {
+            disk: Disk::of(&directory),
+            owner,
             directory,
             _lock: lock,
         })
     }
 
-    pub(crate) fn save(
+    /// A manual backup works even if the server's disk is too full for its record.
+    pub(crate) fn save_once(
         &self,
+        inventory: &Inventory,
+        progress: OnProgress<'_>,
+    ) -> Result<Saved, String> {
+        let lineage = self.begin(inventory).unwrap_or_default().lineage;
+        self.save(lineage, None, inventory, progress)
+    }
+
+    pub(super) fn save(
+        &self,
+        mut lineage: Lineage,
         daily: Option<Daily>,
         inventory: &Inventory,
         progress: OnProgress<'_>,
@@ -77,6 +100,12 @@ impl Destination {
         let now = Timestamp::now();
         let folder = folder::dated(&self.directory, "mles", now);
         let draft = Draft::create(folder.with_extension(PARTIAL))?;
+
+        let as_owner = self.owner.enter();
+        let replica = inventory.history_of_invited_replica();
+        if let Some(history_file) = replica.filter(|_| !lineage.is_empty()) {
+            lineage.merge(&Access::read(history_file).backups);
+        }
         let Bundle {
             files,
             named,
@@ -92,7 +121,13 @@ impl Destination {
             history_origin: inventory.history_file.as_deref().map(target),
             has_unknown_loss: false,
             daily,
+            lineage,
+            copied: replica
+                .and_then(|file| copy::time(file))
+                .map(Timestamp::as_second),
         };
+        drop(as_owner);
+
         for (name, content) in files {
             folder::write(&draft.0, &name, &content)?;
             manifest.files.insert(name, folder::hash(&content));
@@ -112,15 +147,20 @@ impl Destination {
         let made = Made {
             folder,
             time: manifest.time,
-            shares_disk: self.shares_disk(inventory),
+            shares_disk: shares_disk(&self.disk, inventory),
+            is_temporary: self.disk.is_temporary
+                && !data_disks(inventory).all(|data| data.is_temporary),
+            mount_point: Some(self.disk.mount_point.clone()),
             damage: manifest.damage,
         };
+        let _owner = self.owner.enter();
         let recorded = Record::update(inventory, |record| {
             if made.damage.is_empty() {
                 record.last_good = Some(made.clone());
             }
             if manifest.daily.is_some() {
                 record.last_daily = Some(made.clone());
+                record.has_made_room = false;
             }
         });
         Ok(Saved {
@@ -140,7 +180,7 @@ impl Destination {
         let Some(original) = &inventory.history_file else {
             return Ok(None);
         };
-        match File::open(original) {
+        match self.owner.act(|| File::open(original)) {
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
                 return Err(at(original)(format!(
@@ -157,9 +197,10 @@ impl Destination {
         let previous = self.previous(inventory);
         let snapshot = Snapshot {
             original,
+            reader: &self.owner,
             copy,
             previous: previous.as_deref(),
-            reserve: self.reserve(inventory),
+            reserve: self.reserve(inventory, manifest.daily.is_some()),
             progress,
         };
         let copied = snapshot.write_or_salvage().map_err(|trouble| {
@@ -181,8 +222,8 @@ impl Destination {
 
     /// The history file of the newest backup that this user can read. The server's own backups come first, because
     /// servers can share a directory.
-    fn previous(&self, inventory: &Inventory) -> Option<PathBuf> {
-        let record = Record::read(inventory);
+    pub(super) fn previous(&self, inventory: &Inventory) -> Option<PathBuf> {
+        let record = self.owner.act(|| Record::read(inventory));
         let own = [record.last_good, record.last_daily].map(|made| made.map(|made| made.folder));
         let mut folders = folder::list(&self.directory, "");
         folders.sort_by_key(|folder| own.contains(&Some(folder.clone())));
@@ -192,35 +233,64 @@ impl Destination {
             .rfind(|file| file.exists())
     }
 
-    /// The bytes that a backup may still write. The number is negative if other files have taken the reserve.
-    pub(super) fn room(&self, inventory: &Inventory) -> i128 {
-        let free = Machine::default().free_space(&self.directory).unwrap_or(0);
-        i128::from(free) - i128::from(self.reserve(inventory))
-    }
-
-    fn reserve(&self, inventory: &Inventory) -> u64 {
-        if self.shares_disk(inventory) {
-            RESERVE
-        } else {
-            0
+    /// Counts the next backup in the server's record, before that backup can exist.
+    pub(super) fn begin(&self, inventory: &Inventory) -> Result<Record, String> {
+        let folders = folder::list(&self.directory, "");
+        let mut present = Lineage::default();
+        for manifest in folders.iter().flat_map(|folder| Manifest::read(folder)) {
+            present.merge(&manifest.lineage);
         }
+        let new_id = format!(
+            "{:032x}",
+            random::nonce().map_err(|error| error.to_string())?
+        );
+
+        let _owner = self.owner.enter();
+        Record::update(
+            inventory,
+            |Record {
+                 server, lineage, ..
+             }| {
+                // A machine from an old disk image is no successor of the backups since that image.
+                server.take_if(|server| present.count(server) > lineage.count(server));
+                let server = server.get_or_insert(new_id);
+                let count = lineage.count(server).unwrap_or(0).saturating_add(1);
+                lineage.merge(&Lineage::of(server, count));
+            },
+        )?;
+        Ok(Record::read(inventory))
     }
 
-    fn shares_disk(&self, inventory: &Inventory) -> bool {
-        let data = match &inventory.history_file {
-            Some(file) => vec![file.clone(), folder_of(file)],
-            None => Vec::from_iter(inventory.data_directory.clone()),
-        };
-        data.iter().any(|path| disk(path) == disk(&self.directory))
+    pub(super) fn reserve(&self, inventory: &Inventory, is_daily: bool) -> u64 {
+        if !shares_disk(&self.disk, inventory) {
+            0
+        } else if !is_daily && inventory.history_of_invited_replica().is_some() {
+            // This backup may be the first step of a recovery.
+            FREE_MIN
+        } else {
+            RESERVE
+        }
     }
 }
 
+fn data_disks(inventory: &Inventory) -> impl Iterator<Item = Disk> {
+    let data = match &inventory.history_file {
+        Some(file) => vec![file.clone(), folder_of(file)],
+        None => Vec::from_iter(inventory.data_directory.clone()),
+    };
+    data.into_iter().map(|path| Disk::of(&path))
+}
+
+pub(super) fn shares_disk(disk: &Disk, inventory: &Inventory) -> bool {
+    data_disks(inventory).any(|data| data.may_be(disk))
+}
+
 /// An invited replica saves those of its main server.
-fn small_files(inventory: &Inventory) -> Bundle {
+pub(super) fn small_files(inventory: &Inventory) -> Bundle {
     let Some(history_file) = inventory.history_of_invited_replica() else {
         return Bundle::collect(inventory);
     };
-    crate::invited::copy::read(history_file).unwrap_or_else(|why| Bundle {
+    copy::read(history_file).unwrap_or_else(|why| Bundle {
         damage: vec![format!(
             "this replica has no copy of its main server's settings and keys: {why}"
         )],
@@ -239,11 +309,22 @@ fn is_unused_mount_point(path: &Path) -> bool {
 }
 
 /// Says why [`Destination::open`] has failed.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the system has many other errors"
+)]
 pub(crate) fn explain(directory: &Path, error: &io::Error) -> String {
-    let advice = if error.kind() == ErrorKind::NotFound {
-        "mount its disk, or create the directory"
-    } else {
-        "choose a directory that this user can write"
+    let user = User::current();
+    let advice = match error.kind() {
+        ErrorKind::NotFound => "mount its disk, or create the directory".to_owned(),
+        ErrorKind::PermissionDenied if user != User::CALLER => format!(
+            "the server's user can change a folder on this path, so give the directory to the user {}, or choose another one",
+            user.ids().user
+        ),
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
+            "choose a directory that this user can write".to_owned()
+        }
+        _ => "check that this is a directory, and that its disk responds".to_owned(),
     };
     at(directory)(format!("{error}; {advice}"))
 }

@@ -6,13 +6,14 @@ use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use mles_common::io::thread::lock;
+use mles_common::io::thread::{SERVICE, lock, spawn};
 
 use super::record::{Made, Record};
+use super::stall::{STALLED, Watch};
 use crate::cli::shared::terminal::one_line;
 use crate::config::inventory::Inventory;
 use crate::observe::metrics::Meter;
@@ -28,6 +29,11 @@ const FIRST_PAUSE: Duration = Duration::from_secs(2);
 /// The date can jump, and a machine can sleep, so the thread looks at the clock this often.
 const PAUSE: Duration = Duration::from_secs(60);
 
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How long the status waits for the disk of the backups.
+const LOOK_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// A daily backup that has not finished this long after it was due is overdue, in seconds.
 const GRACE_SECONDS: i64 = 6 * 3600;
 
@@ -37,12 +43,18 @@ pub(crate) struct Backups {
     started: Instant,
     /// When and why the last attempt has failed.
     failure: Mutex<Option<(Instant, String)>>,
+    /// The folders in the record that the last look has not found.
+    missing: Mutex<Vec<PathBuf>>,
+    /// It is held during a look, so that a dead disk blocks only one thread.
+    looking: Mutex<()>,
 }
 
 /// For the status and the metrics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
     pub(crate) last_good: Option<Made>,
+    /// Whether the server can't find that backup.
+    pub(crate) is_missing: bool,
     /// The directory of the daily backups.
     pub(crate) daily: Option<PathBuf>,
     /// The code and the text of a warning.
@@ -55,6 +67,8 @@ impl Backups {
             inventory,
             started: Instant::now(),
             failure: Mutex::default(),
+            missing: Mutex::default(),
+            looking: Mutex::default(),
         })
     }
 
@@ -63,7 +77,12 @@ impl Backups {
         let Some(directory) = self.inventory.path("backup").cloned() else {
             return Ok(None);
         };
+        let mut next_look = Instant::now();
         let work = move |is_asked| {
+            if is_asked || next_look <= Instant::now() {
+                next_look = Instant::now() + HOUR;
+                self.look();
+            }
             if self.is_due(&directory, is_asked) {
                 warn_of_replica(&meter);
                 let failure = self.run(&directory).err();
@@ -82,10 +101,12 @@ impl Backups {
         let failed_at = lock(&self.failure).as_ref().map(|(time, _)| *time);
         let may_retry = is_asked || failed_at.is_none_or(|time| time.elapsed() >= HOUR);
         let record = Record::read(&self.inventory);
-        may_retry
-            && record
-                .daily_in(directory)
-                .is_none_or(|last| !(0..DAY_SECONDS).contains(&age(last)))
+        let is_old = |last| match age(last) {
+            // After a start, the clock may be in the past until the network has set it.
+            ..0 => is_asked || self.started.elapsed() >= HOUR,
+            age => age >= DAY_SECONDS,
+        };
+        may_retry && record.daily_in(directory).is_none_or(is_old)
     }
 
     fn run(&self, directory: &Path) -> Result<(), String> {
@@ -103,9 +124,19 @@ impl Backups {
             // The child ends when this pipe closes, so it does not outlive the server.
             let mut lifeline = child.stdin.take().expect("stdin is a pipe");
             let _ = lifeline.write_all(line.as_bytes()); // A child that has ended says why.
-            child.wait_with_output()
+            let mut watch = Watch::new(child.id());
+            while child.try_wait()?.is_none() {
+                if watch.has_stalled() {
+                    // Some dead disks delay even the end of a process, so the status learns of it first.
+                    *lock(&self.failure) = Some((Instant::now(), STALLED.to_owned()));
+                    return child.kill().and_then(|()| child.wait()).map(|_| None);
+                }
+                std::thread::sleep(WATCH_INTERVAL);
+            }
+            child.wait_with_output().map(Some)
         };
         let output = output().map_err(|error| format!("cannot start a process: {error}"))?;
+        let output = output.ok_or(STALLED)?;
         if output.status.success() {
             return Ok(());
         }
@@ -117,16 +148,73 @@ impl Backups {
         ))
     }
 
+    /// Checks that the recorded backups still exist. It does not wait for a disk that hangs.
+    pub(crate) fn look(self: &Arc<Self>) {
+        let backups = self.clone();
+        let (running, ended) = mpsc::channel::<()>();
+        let look = move || {
+            let Ok(_looking) = backups.looking.try_lock() else {
+                return;
+            };
+            let record = Record::read(&backups.inventory);
+            let folders = [record.last_good, record.last_daily]
+                .into_iter()
+                .flatten()
+                .map(|made| made.folder);
+            // Root can save a backup where the server may not look.
+            let is_missing = |folder: &PathBuf| {
+                folder
+                    .metadata()
+                    .is_err_and(|error| error.kind() != io::ErrorKind::PermissionDenied)
+            };
+            let missing = folders.filter(is_missing).collect();
+            *lock(&backups.missing) = missing;
+            drop(running);
+        };
+        if spawn("backup-look", SERVICE, look).is_ok() {
+            let _ = ended.recv_timeout(LOOK_TIMEOUT); // Until the disk answers, the last look counts.
+        }
+    }
+
     pub(crate) fn report(&self) -> Report {
         let record = Record::read(&self.inventory);
         let daily = self.inventory.path("backup").cloned();
+        let problem = daily.as_ref().and_then(|directory| {
+            self.problem(record.daily_in(directory))
+                .or_else(|| self.loss(&record, directory))
+        });
         Report {
-            problem: daily
+            problem,
+            is_missing: record
+                .last_good
                 .as_ref()
-                .and_then(|directory| self.problem(record.daily_in(directory))),
+                .is_some_and(|made| self.is_missing(made)),
             last_good: record.last_good,
             daily,
         }
+    }
+
+    fn is_missing(&self, backup: &Made) -> bool {
+        lock(&self.missing).contains(&backup.folder)
+    }
+
+    /// A manual backup elsewhere causes no warning, because its disk is often unplugged on purpose.
+    fn loss(&self, record: &Record, directory: &Path) -> Option<(&'static str, String)> {
+        let mut recorded = [&record.last_good, &record.last_daily]
+            .into_iter()
+            .flatten();
+        let last = recorded.find(|made| made.folder.parent() == Some(directory))?;
+        let shown = directory.display();
+        if last.is_temporary {
+            let text = format!(
+                "The backups in '{shown}' vanish with a restart. Set backup to a directory on a disk."
+            );
+            return Some(("backup_temporary", text));
+        }
+        let text = format!(
+            "The last backup is no longer in '{shown}'. Mount its disk, or run 'mles backup {shown}'."
+        );
+        self.is_missing(last).then_some(("backup_missing", text))
     }
 
     fn problem(&self, last: Option<&Made>) -> Option<(&'static str, String)> {

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use super::shared::key_file_location::default_config;
+use super::shared::owner;
 use super::shared::terminal::{one_line, say};
 use super::shared::unit::Unit;
 
@@ -76,11 +77,9 @@ fn check(unit: &Unit, user: &str, command: &[String]) -> Result<ExitCode, String
     if command.iter().any(|word| word.contains('$')) {
         return Err("its command contains a variable: use mles restart --check".to_owned());
     }
-    let mut groups = groups_of(user)?;
-    if let Some(group) = unit.words("Group").pop() {
-        groups[0] = group;
-    }
-    groups.extend(unit.words("SupplementaryGroups"));
+    let ids =
+        owner::account(user).ok_or_else(|| format!("the user {user} does not exist: create it"))?;
+    let groups = Vec::from_iter(ids.groups.iter().map(u32::to_string));
     // The standard library can't set supplementary groups, which often give access to a certificate.
     let output = Command::new("setpriv")
         .args([
@@ -108,23 +107,9 @@ fn check(unit: &Unit, user: &str, command: &[String]) -> Result<ExitCode, String
     for word in String::from_utf8_lossy(&output.stdout).split([' ', ',']) {
         if let Some(setting) = unit.setting_that_hides(Path::new(word)) {
             say(&format!(
-                "warning: {setting} hides '{word}' from the service: move it, for example to /etc/mles or /srv"
+                "warning: {setting} hides '{word}' from the service: move it, for example to /srv"
             ));
         }
     }
     Ok(ExitCode::from(if output.status.success() { 0 } else { 2 }))
-}
-
-/// The primary group comes first.
-fn groups_of(user: &str) -> Result<Vec<String>, String> {
-    let output = Command::new("id").args(["-G", user]).output();
-    let output = output.map_err(|error| format!("can't run id: {error}"))?;
-    if !output.status.success() {
-        return Err(format!("the user {user} does not exist: create it"));
-    }
-    Ok(String::from_utf8_lossy(&output.stdout)
-        .trim()
-        .split(' ')
-        .map(str::to_owned)
-        .collect())
 }

@@ -1,13 +1,17 @@
 //! The command line of `mles history`, which looks into the file of `--history-file`.
 
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
+use std::process::ExitCode;
 
 use clap::Parser;
 use mles_common::io::file::mistyped;
 
 use super::Arguments;
-use super::shared::arguments;
+use super::shared::{arguments, owner};
+use crate::backup::{medium, stall};
 use crate::config::Exit;
+use crate::user::User;
 
 /// What `mles history` does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,6 +105,24 @@ pub(super) fn load(args: Arguments) -> Result<HistoryRequest, Exit> {
         checks: given.check,
         files: given.files,
     })
+}
+
+/// Root works in a server's history file as the server's user, but in its own backups as itself.
+pub(super) fn run_as_owner(
+    request: &HistoryRequest,
+    run: fn(&HistoryRequest) -> Result<ExitCode, String>,
+) -> Result<ExitCode, String> {
+    let HistoryCommand { file, task } = &request.command;
+    let owner = owner::of_path(file)?;
+    let opened = medium::open_without_links(&owner.resolve(file).path);
+    let is_roots = opened
+        .and_then(|file| file.metadata())
+        .is_ok_and(|file| file.uid() == 0);
+    if let HistoryTask::BackUp(_) = task {
+        stall::exit_if_stalled()?;
+    }
+    let user = if is_roots { User::CALLER } else { owner };
+    user.act(|| run(request))
 }
 
 #[cfg(test)]

@@ -21,8 +21,9 @@ pub(super) use execute::run;
 /// The command stops the packaged service. Stop any other server yourself first. The backup may come
 /// from another kind of installation.
 ///
-/// If the current key file is readable, it stays in use, so revoked keys stay revoked. If the current
-/// history file is readable, deleted messages stay deleted.
+/// If this machine has keys, the newer keys count. If it is not certain which keys or which backup
+/// are newer, the command stops, and prints the command for each choice. If the current history
+/// file is readable, deleted messages stay deleted.
 ///
 /// The exit status is 1 if nothing was restored. It is 3 if something is missing because of damage,
 /// or if you must correct a setting before the server can start.
@@ -30,8 +31,16 @@ pub(super) use execute::run;
 #[command(name = "mles restore", verbatim_doc_comment)]
 pub(super) struct Options {
     /// A backup, or a directory of backups to restore the newest one.
-    #[arg(value_name = "PATH")]
-    path: PathBuf,
+    #[arg(value_name = "PATH", required_unless_present = "take_over")]
+    path: Option<PathBuf>,
+
+    /// Make this invited replica the main server. This needs no backup and no second copy of the archive.
+    #[arg(long, conflicts_with_all = ["path", "keep_keys", "revive_keys", "revive_messages", "allow_damage"])]
+    take_over: bool,
+
+    /// Use the keys of this machine, even if those of the backup may be newer.
+    #[arg(long, conflicts_with = "revive_keys")]
+    keep_keys: bool,
 
     /// Use the keys of the backup, even those that you have revoked since.
     #[arg(long)]

@@ -16,6 +16,7 @@ pub(crate) mod installed;
 pub mod key_file;
 pub(crate) mod key_file_location;
 pub mod locked_file;
+pub(crate) mod owner;
 pub mod progress;
 pub(crate) mod qr_code;
 pub(crate) mod server_location;

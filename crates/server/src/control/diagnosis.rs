@@ -62,6 +62,9 @@ impl Status {
 
 impl Operator {
     pub(super) fn status(&self) -> Status {
+        if let Some(backups) = self.meter.backups.get() {
+            backups.look();
+        }
         let metrics = self.meter.snapshot_with_storage();
         let mut status = Status {
             state: "ok".to_owned(),
@@ -349,6 +352,8 @@ fn check_backups(status: &mut Status, metrics: &Snapshot) {
         last_good: good.map(|backup| time((backup.time as u64).saturating_mul(1_000_000))),
         folder: good.map(|backup| shown(&backup.folder)),
         shares_disk: good.is_some_and(|backup| backup.shares_disk),
+        is_temporary: good.is_some_and(|backup| backup.is_temporary),
+        is_missing: backups.is_missing,
         daily: backups.daily.as_deref().map(shown),
     });
     if let Some((code, text)) = &backups.problem {

@@ -180,6 +180,10 @@ pub struct BackupStatus {
     pub folder: Option<String>,
     /// Whether that is on the disk of the server's data.
     pub shares_disk: bool,
+    /// Whether that is on a file system that a restart empties.
+    pub is_temporary: bool,
+    /// Whether the server can't find that backup now.
+    pub is_missing: bool,
     /// The directory of the daily backups.
     pub daily: Option<String>,
 }

@@ -9,6 +9,7 @@ use source::{check_log, open, with_path};
 mod archived;
 pub(crate) mod backup;
 pub(crate) mod check;
+pub(crate) mod compare;
 pub(crate) mod export;
 pub(crate) mod forget;
 pub(crate) mod redelete;

@@ -107,6 +107,18 @@ pub(crate) fn path(history_file: &Path) -> PathBuf {
     with_suffix(history_file, "-main-copy")
 }
 
+/// When the last change has arrived.
+#[cfg(feature = "history")]
+pub(crate) fn time(history_file: &Path) -> Option<jiff::Timestamp> {
+    path(history_file)
+        .metadata()
+        .ok()?
+        .modified()
+        .ok()?
+        .try_into()
+        .ok()
+}
+
 /// The copy of the replica with this history file.
 pub(crate) fn read(history_file: &Path) -> Result<Bundle, String> {
     let path = path(history_file);

@@ -17,6 +17,7 @@ use super::copy::{self, Version};
 use super::invitation::Invitation;
 use super::wire::{self, Report, Update, Verdict};
 use super::{State, to_json};
+use crate::backup::lineage::Lineage;
 use crate::backup::{at, bundle};
 use crate::cli::shared::terminal::one_line;
 use crate::config::{Config, KeySource};
@@ -39,6 +40,7 @@ const BYTES_PER_SECOND: usize = 256 << 10;
 pub(crate) struct Access {
     peer_key: Vec<u8>,
     fingerprint: Option<[u8; 32]>,
+    pub(crate) backups: Lineage,
 }
 
 impl Access {
@@ -47,7 +49,7 @@ impl Access {
     }
 
     /// The next poll replaces a lost file.
-    fn read(history_file: &Path) -> Self {
+    pub(crate) fn read(history_file: &Path) -> Self {
         let bytes = bundle::read(&Self::path(history_file)).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
@@ -211,11 +213,16 @@ impl Follower {
             copy::parse(files)?;
             write(copy::path(&self.history_file), files)?;
         }
+        let before = Access::read(&self.history_file);
         let access = Access {
+            backups: match update.verdict {
+                Verdict::Current | Verdict::Replace => update.backups.clone(),
+                Verdict::Conflict | Verdict::Failed(_) => before.backups.clone(),
+            },
             peer_key: update.peer_key.clone(),
             fingerprint: self.peers.trust.vouched(),
         };
-        if access != Access::read(&self.history_file) {
+        if access != before {
             write(Access::path(&self.history_file), &to_json(&access))?;
         }
         Ok(())

@@ -8,6 +8,7 @@ use crate::encoded_text;
 
 const REPLICAS_MAX: usize = 16;
 const BYTES_MAX: u64 = 1 << 20;
+const REMOVED: &str = "# removed: ";
 const HEADING: &str = "# The invited replicas, with the hashes of their secrets. Change this file with mles replica.\n";
 
 pub(crate) struct Entry {
@@ -49,6 +50,19 @@ pub(crate) fn names(content: &[u8]) -> Vec<String> {
         .filter_map(parse_line)
         .map(|entry| entry.name)
         .collect()
+}
+
+/// The names of the replicas that one list has removed, and the other one admits.
+#[cfg(feature = "history")]
+pub(crate) fn removed(one: &[u8], other: &[u8]) -> Vec<String> {
+    let [one, other] = [one, other].map(|list| text::lossy(&text::decode(list)).into_owned());
+    let removed = Vec::from_iter(
+        one.lines()
+            .filter_map(|line| parse_line(line.strip_prefix(REMOVED)?)),
+    );
+    let admitted = other.lines().filter_map(parse_line);
+    let both = admitted.filter(|entry| removed.iter().any(|removed| removed.hash == entry.hash));
+    both.map(|entry| entry.name).collect()
 }
 
 fn parse_line(line: &str) -> Option<Entry> {
@@ -93,7 +107,7 @@ pub(crate) fn with(
 pub(crate) fn without(content: &[u8], name: &str) -> Vec<u8> {
     encoded_text::map_lines(content, |line| {
         let entry = parse_line(&text::lossy(&text::decode(line)))?;
-        (entry.name == name).then(|| [b"# removed: ", line].concat())
+        (entry.name == name).then(|| [REMOVED.as_bytes(), line].concat())
     })
 }
 

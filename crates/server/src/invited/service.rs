@@ -17,6 +17,7 @@ use super::receipts::{self, Receipts};
 use super::wire::{Challenge, Report, Request, Terms, Update, Verdict};
 use super::{State, sha256, to_json};
 use crate::backup::bundle::{Bundle, DATA};
+use crate::backup::record::Record;
 use crate::config::Settings;
 use crate::config::inventory::Inventory;
 use crate::observe::metrics::Meter;
@@ -209,7 +210,12 @@ impl Replicas {
 
     fn reply(&self, verdict: Verdict) -> Vec<u8> {
         let peer_key = self.terms.peer_key.clone();
-        let mut line = to_json(&Update { peer_key, verdict });
+        let backups = Record::read(&self.inventory).lineage;
+        let mut line = to_json(&Update {
+            peer_key,
+            verdict,
+            backups,
+        });
         line.push(b'\n');
         line
     }

@@ -4,6 +4,7 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 
 use super::copy::Version;
+use crate::backup::lineage::Lineage;
 
 /// Below the address of the chat page.
 pub(crate) const PATH: &str = "/-/replica";
@@ -61,6 +62,9 @@ pub(super) struct Report {
 pub(super) struct Update {
     pub(super) peer_key: Vec<u8>,
     pub(super) verdict: Verdict,
+    /// A server that is recovered from the replica continues the main server's backups.
+    #[serde(default)]
+    pub(super) backups: Lineage,
 }
 
 #[derive(Serialize, Deserialize)]

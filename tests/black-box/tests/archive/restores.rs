@@ -34,7 +34,7 @@ pub(super) struct Machine {
 }
 
 impl Machine {
-    fn empty(binary: &Binary) -> Self {
+    pub(super) fn empty(binary: &Binary) -> Self {
         Self {
             binary: *binary,
             home: Arc::new(TempDir::new()),
@@ -56,7 +56,7 @@ impl Machine {
     }
 
     /// A stopped server with a photo and two texts. Returns the photo's id too.
-    fn filled(binary: &Binary) -> (Self, String) {
+    pub(super) fn filled(binary: &Binary) -> (Self, String) {
         let machine = Self::set_up(binary);
         let server = machine.start("");
         let id = fill(&server);
@@ -112,7 +112,7 @@ impl Machine {
         PathBuf::from(&ended.stdout[0])
     }
 
-    fn restore(&self, backup: &Path, options: &str) -> Ended {
+    pub(super) fn restore(&self, backup: &Path, options: &str) -> Ended {
         self.run(&format!("restore {} {options}", backup.display()))
     }
 
@@ -168,17 +168,17 @@ fn fill(server: &Server) -> String {
     id
 }
 
-fn texts(server: &Server, key: &str) -> Vec<String> {
+pub(super) fn texts(server: &Server, key: &str) -> Vec<String> {
     let mut texts = column(&pages(server, key, "family", ""), "payload");
     texts.retain(|text| text != "-");
     texts
 }
 
-fn has_photo(server: &Server, id: &str) -> bool {
+pub(super) fn has_photo(server: &Server, id: &str) -> bool {
     ask(server, ADMIN, &format!("GET family/messages/{id}")).body == photo("birthday", 50_000)
 }
 
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(super) fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     for path in fs::read_dir(folder)
         .unwrap()
@@ -193,7 +193,7 @@ fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found
 }
 
-fn photo_in(folder: &Path) -> PathBuf {
+pub(super) fn photo_in(folder: &Path) -> PathBuf {
     files(&folder.join("history.db-files"))
         .pop_first()
         .unwrap()
@@ -210,7 +210,7 @@ fn alter(file: &Path, offset: u64) {
 }
 
 #[track_caller]
-fn assert_says(ended: &Ended, code: i32, text: &str) {
+pub(super) fn assert_says(ended: &Ended, code: i32, text: &str) {
     ended.assert_code(code);
     assert!(mentions(ended, text), "{ended:#?}");
 }

@@ -1,12 +1,15 @@
 //! What a restore means for an invited replica, and for a main server that has such replicas.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::swap::Swap;
-use super::{Report, Restore};
+use jiff::Timestamp;
+
+use super::source::Source;
+use super::swap::{Role, Swap};
+use super::{Choice, Keys, Report, Restore, Stop};
+use crate::backup::at;
 use crate::backup::bundle::{Bundle, CONFIG, DATA};
-use crate::history::contents;
+use crate::backup::record::Record;
 use crate::invited::copy::{self, Version};
 use crate::invited::follower::Access;
 use crate::invited::receipts;
@@ -15,19 +18,25 @@ impl Restore<'_> {
     pub(super) fn stage_replication(
         &self,
         backup: &mut Bundle,
+        keys: Keys,
         swap: &mut Swap,
         report: &mut Report,
-    ) -> Result<(), String> {
+    ) -> Result<(), Stop> {
         if !backup.files.contains_key(CONFIG) {
             return Ok(());
         }
         if let Some(history_file) = self.current.history_of_invited_replica() {
             self.refuse_other_settings(backup, history_file)?;
             if let Some(invitation) = self.current.path("replica-invitation") {
-                swap.set_aside(invitation.clone());
+                let role = if self.editor(invitation) == *self.installer {
+                    Role::Installer
+                } else {
+                    Role::Owner
+                };
+                swap.set_aside(role, invitation.clone());
             }
-            swap.set_aside(copy::path(history_file));
-            swap.set_aside(Access::path(history_file));
+            swap.set_aside(Role::Owner, copy::path(history_file));
+            swap.set_aside(Role::Owner, Access::path(history_file));
             report.notes.push(
                 "This replica is now the main server, so point the main server's address to this machine. It is still \
                  listed as a replica, until you run 'mles replica remove' with its name."
@@ -35,44 +44,61 @@ impl Restore<'_> {
             );
         }
         let receipts = self.data_directory.join(receipts::FILE);
-        if receipts.exists() && self.may_overwrite_copies() {
+        if receipts.exists() && self.may_overwrite_copies(keys) {
             backup.files.remove(&format!("{DATA}{}", receipts::FILE));
         } else {
-            swap.set_aside(receipts);
+            swap.set_aside(Role::Owner, receipts);
         }
         Ok(())
     }
 
     /// An intact main server keeps its keys and sets its other files aside, so no replica has the only copy of them.
-    fn may_overwrite_copies(&self) -> bool {
-        !self.revives_keys
+    fn may_overwrite_copies(&self, keys: Keys) -> bool {
+        keys == Keys::Current
             && self.current.path("replicas").is_some()
             && copy::collect(self.current).is_ok()
     }
 
     /// The replica's copy knows of the revocations since the backup.
-    fn refuse_other_settings(&self, backup: &Bundle, history_file: &Path) -> Result<(), String> {
+    fn refuse_other_settings(&self, backup: &Bundle, history_file: &Path) -> Result<(), Stop> {
         let differs = |copy| Version::of(&copy).settings != Version::of(backup).settings;
-        if !self.revives_keys && copy::read(history_file).is_ok_and(differs) {
-            return Err("this replica's copy of the settings and keys differs from the backup: run 'mles backup' here and \
-                 restore the new backup, or add --revive-keys".to_owned());
+        if self.keys == Some(Keys::Revived) || !copy::read(history_file).is_ok_and(differs) {
+            return Ok(());
         }
-        Ok(())
+        Err(Stop {
+            why: "this replica's copy of the settings and keys differs from the backup".to_owned(),
+            choices: vec![
+                Choice {
+                    purpose: "To use the keys and messages of this replica".to_owned(),
+                    backup: None,
+                    option: Some("--take-over"),
+                },
+                Choice {
+                    purpose: "To use those of the backup".to_owned(),
+                    backup: self.backup.map(Path::to_owned),
+                    option: Some("--revive-keys"),
+                },
+            ],
+        })
     }
 
-    /// After a takeover, no other server returns the messages that the backup lacks.
-    pub(super) fn newer_messages_warning(&self, restored: &Path) -> Option<String> {
-        let own = contents::channels(self.current.history_of_invited_replica()?).ok()?;
-        let restored = contents::channels(restored).ok()?;
-        let restored = BTreeMap::from_iter(restored.iter().map(|channel| (&channel.name, channel)));
-        let has_more = own.iter().any(|own| {
-            restored
-                .get(&own.name)
-                .is_none_or(|saved| saved.latest < own.latest || saved.messages < own.messages)
-        });
-        has_more.then(|| {
-            "this replica had messages that the backup lacks: to keep them, run 'mles restore' again with the \
-             before-restore folder that contains the previous history file, before you start the server".to_owned()
+    /// What a replica restores when it takes over. Its archive stays where it is.
+    pub(super) fn own_copy(&self) -> Result<Source, String> {
+        let history_file = self.current.history_of_invited_replica();
+        let history_file = history_file
+            .ok_or("this server is not an invited replica, or has already taken over")?;
+        history_file.metadata().map_err(at(history_file))?;
+        let bundle = copy::read(history_file)
+            .map_err(|why| format!("this replica has no copy of the settings and keys: {why}"))?;
+
+        let mut lineage = Access::read(history_file).backups;
+        lineage.merge(&Record::read(self.current).lineage);
+        Ok(Source {
+            bundle,
+            lineage,
+            is_from_replica: true,
+            settings_time: copy::time(history_file).map(Timestamp::as_second),
+            ..Source::default()
         })
     }
 }

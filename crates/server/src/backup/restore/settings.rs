@@ -1,33 +1,24 @@
 //! Adapts the settings of a backup to this machine, and decides which of the current files stay in use.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, HashSet};
+use std::path::Path;
 
-use mles_common::io::clock::Clock;
 use mles_common::io::text;
-use mles_sansio::access::Rule;
 
+use super::keys::{ACCESS, Keys, labels, saved, valid};
 use super::swap::parent;
 use super::{Report, Restore};
 use crate::backup::at;
-use crate::backup::bundle::{self, Bundle, Named, SETTINGS, parse_keys};
+use crate::backup::bundle::{self, Bundle, Named, parse_keys};
 use crate::config::key_variables::SECRETS;
 use crate::config::settings;
 use crate::config::settings_text::SettingsText;
-use crate::keys::KeyList;
-
-/// The stored keys of the settings whose files decide who may connect, and what the operator calls those files.
-const ACCESS: [(&str, &str); 4] = [
-    ("keys", "key file"),
-    ("key-file", "shared key"),
-    ("peer-key-file", "peer key"),
-    ("replicas", "list of replicas"),
-];
+use crate::user::User;
 
 /// The new configuration file, and the files to put beside it.
 pub(super) struct Plan<'a, 'r> {
     pub(super) text: SettingsText,
-    pub(super) files: BTreeMap<&'a str, &'a [u8]>,
+    pub(super) files: BTreeMap<String, &'a [u8]>,
     restore: &'a Restore<'a>,
     bundle: &'a Bundle,
     report: &'r mut Report,
@@ -38,9 +29,11 @@ impl<'a, 'r> Plan<'a, 'r> {
         restore: &'a Restore<'a>,
         bundle: &'a Bundle,
         config: &[u8],
+        keys: Keys,
         report: &'r mut Report,
     ) -> Result<Self, String> {
         let text = SettingsText(text::lossy(&text::decode(config)).into_owned());
+        require_consistency(&text, bundle)?;
         let mut plan = Self {
             text,
             files: BTreeMap::new(),
@@ -49,7 +42,7 @@ impl<'a, 'r> Plan<'a, 'r> {
             report,
         };
         for (key, what) in ACCESS {
-            plan.choose_access(key, what)?;
+            plan.choose_access(key, what, keys)?;
         }
         for key in bundle
             .named
@@ -119,23 +112,24 @@ impl<'a, 'r> Plan<'a, 'r> {
         self.bundle.named.get(key).map_or(&[], Vec::as_slice)
     }
 
-    fn saved(&self, file: &Named) -> Option<&'a [u8]> {
-        Some(self.bundle.files.get(&format!("{SETTINGS}{}", file.name))?)
-    }
-
     fn use_backup(&mut self, key: &str) {
         let files = self.named(key);
+        let names = Vec::from_iter(
+            files
+                .iter()
+                .map(|file| self.restore.file_name(key, &file.name)),
+        );
         if !files.is_empty() {
-            self.text
-                .set(key, &Vec::from_iter(files.iter().map(|file| &file.name)));
+            self.text.set(key, &names);
         }
-        for file in files {
-            let Some(content) = self.saved(file) else {
+        for (file, name) in files.iter().zip(names) {
+            let Some(content) = saved(self.bundle, file) else {
                 continue;
             };
-            self.files.insert(&file.name, content);
-            if let Some(origin) = &file.origin {
-                let path = self.restore.config_file.with_file_name(&file.name);
+            let path = self.restore.config_file.with_file_name(&name);
+            let former = (name != file.name).then(|| path.with_file_name(&file.name));
+            self.files.insert(name, content);
+            if let Some(origin) = file.origin.clone().or(former) {
                 self.report.notes.push(format!(
                     "The setting {} now names '{}' instead of '{}'.",
                     settings::named(key).map_or(key, |setting| setting.key),
@@ -146,13 +140,16 @@ impl<'a, 'r> Plan<'a, 'r> {
         }
     }
 
-    /// The current file stays if it is readable, because it knows of the revocations since the backup.
-    fn choose_access(&mut self, key: &str, what: &str) -> Result<(), String> {
+    fn choose_access(&mut self, key: &str, what: &str, keys: Keys) -> Result<(), String> {
         let current = self.restore.current;
-        // A key file that lies on a replica knows nothing of the main server's revocations.
-        let revives_keys =
-            self.restore.revives_keys || current.history_of_invited_replica().is_some();
-        let saved = self.named(key).first().and_then(|file| self.saved(file));
+        let revives_keys = keys != Keys::Current;
+        let saved = self
+            .named(key)
+            .first()
+            .and_then(|file| saved(self.bundle, file));
+        let is_closed = ["keys", "key-file"]
+            .iter()
+            .any(|key| self.bundle.named.contains_key(*key));
         let variable = SECRETS
             .iter()
             .find(|secret| secret.stored_key() == key && current.secrets.contains_key(key));
@@ -161,11 +158,18 @@ impl<'a, 'r> Plan<'a, 'r> {
             self.report
                 .notes
                 .push(format!("The {what} still comes from {}.", secret.variable));
-        } else if !revives_keys && self.is_withdrawn(key) {
+        } else if !revives_keys && self.restore.is_withdrawn(key, self.bundle) {
             self.text.disable(key);
             self.report.warnings.push(format!("the current settings have no {what}, so that of the backup stays invalid; --revive-keys restores it"));
+        } else if keys == Keys::Saved && is_closed && self.named(key).is_empty() {
+            if current.path(key).is_some() {
+                self.report.notes.push(format!(
+                    "The backup has no {what}, so that of this machine is no longer valid."
+                ));
+            }
         } else if let Some((path, content)) = self
-            .current_file(key)
+            .restore
+            .current_file(key, self.bundle)
             .filter(|_| !revives_keys || saved.is_none())
         {
             self.set_path(key, &path);
@@ -198,29 +202,6 @@ impl<'a, 'r> Plan<'a, 'r> {
             }
         }
         Ok(())
-    }
-
-    /// Whether the operator has removed this setting from a server that is still closed.
-    fn is_withdrawn(&self, key: &str) -> bool {
-        let has = |key| self.restore.current.path(key).is_some();
-        !self.named(key).is_empty() && !has(key) && (has("keys") || has("key-file"))
-    }
-
-    /// The configuration file may be lost, or an option may have named the file.
-    fn current_file(&self, key: &str) -> Option<(PathBuf, Vec<u8>)> {
-        let former = || {
-            let Named { name, origin } = self.named(key).first()?;
-            Some(
-                origin
-                    .clone()
-                    .unwrap_or_else(|| self.restore.config_file.with_file_name(name)),
-            )
-        };
-        let path = self.restore.current.path(key).cloned().or_else(former)?;
-        let content = bundle::read(&path)
-            .ok()
-            .filter(|content| !content.is_empty())?;
-        Some((path, content))
     }
 
     fn compare_keys(&mut self, current: &[u8], saved: Option<&[u8]>) -> Result<(), String> {
@@ -263,14 +244,46 @@ impl<'a, 'r> Plan<'a, 'r> {
     }
 }
 
-fn valid(list: &KeyList) -> impl Iterator<Item = &Rule> {
-    let now = Clock::new().now().unix;
-    list.lines
-        .iter()
-        .map(|(_, line)| &line.0)
-        .filter(move |rule| !rule.is_expired(now))
+impl Restore<'_> {
+    /// The name under which a setting's file is installed. Root creates no file that another program
+    /// would read, such as `v1.env`.
+    pub(super) fn file_name(&self, key: &str, wanted: &str) -> String {
+        let is_harmless = wanted.starts_with(key)
+            || [".pem", ".crt", ".key", ".txt", ".invitation"]
+                .iter()
+                .any(|end| wanted.ends_with(end));
+        let is_in_use = self
+            .current
+            .paths
+            .get(key)
+            .is_some_and(|paths| paths.contains(&self.config_file.with_file_name(wanted)));
+        if is_harmless || is_in_use || *self.installer == User::current() {
+            return wanted.to_owned();
+        }
+        format!("{wanted}.txt")
+    }
 }
 
-fn labels<'a>(rules: impl Iterator<Item = &'a Rule>) -> String {
-    Vec::from_iter(BTreeSet::from_iter(rules.map(|rule| &*rule.who))).join(", ")
+/// The settings may name only files of the backup, and each of its files needs a setting.
+fn require_consistency(text: &SettingsText, bundle: &Bundle) -> Result<(), String> {
+    let keys = settings::all().map(|setting| setting.stored_key());
+    let keys =
+        Vec::from_iter(keys.filter(|key| bundle::names_content(key) && *key != "history-file"));
+    let is_proper = |files: &[Named]| {
+        !files.is_empty() && files.iter().all(|file| bundle::is_portable(&file.name))
+    };
+
+    let unlisted = keys
+        .iter()
+        .find(|key| text.contains(key) && !bundle.named.contains_key(**key));
+    let improper = bundle
+        .named
+        .iter()
+        .find(|(key, files)| !keys.contains(&key.as_str()) || !is_proper(files));
+    match unlisted.copied().or(improper.map(|(key, _)| key.as_str())) {
+        Some(key) => Err(format!(
+            "the files of the backup don't match its setting {key}: use another backup, or a newer version of Mles"
+        )),
+        None => Ok(()),
+    }
 }

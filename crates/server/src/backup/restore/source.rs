@@ -1,25 +1,31 @@
-//! Finds and reads the backup to restore.
+//! Reads the backup to restore.
 
-use std::fs::File;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
 
-use crate::backup::at;
-use crate::backup::bundle::{self, Bundle, CONFIG, SETTINGS};
-use crate::backup::folder::{self, HISTORY, MANIFEST, Manifest};
+use crate::backup::bundle::{self, Bundle, CONFIG, DATA, SETTINGS};
+use crate::backup::folder::{self, HISTORY, MANIFEST, Manifest, ManifestError};
+use crate::backup::lineage::Lineage;
+use crate::backup::{at, medium};
 use crate::config::inventory::Inventory;
+use crate::history::contents::snapshot::{copy_readable, create_private_folder, sync_folder};
 
 /// The manual of version 0.3.0 saves `/etc/mles` and `/var/lib/mles` in this file, beside a copy of the history file.
-const TARBALL: &str = "files.tar.gz";
+pub(super) const TARBALL: &str = "files.tar.gz";
 
 #[derive(Default)]
 pub(super) struct Source {
     /// It has no files if the backup contains only a history file. Its damage has happened to the backup itself.
     pub(super) bundle: Bundle,
     pub(super) history: Option<PathBuf>,
+    pub(super) history_hash: Option<String>,
     pub(super) has_unknown_loss: bool,
+    pub(super) lineage: Lineage,
+    pub(super) is_from_replica: bool,
+    /// When the settings and keys were current, in seconds since 1970.
+    pub(super) settings_time: Option<i64>,
     /// Where the saved server had its history file.
     pub(super) history_origin: Option<PathBuf>,
     /// What was damaged or missing when the backup was made.
@@ -27,131 +33,87 @@ pub(super) struct Source {
     pub(super) warnings: Vec<String>,
 }
 
-/// The folder of the backup at this path, or of the newest backup in this directory.
-pub(crate) fn find(path: &Path) -> Result<PathBuf, String> {
-    path.read_dir().map_err(at(path))?;
-    let path = path.canonicalize().map_err(at(path))?;
-    if path
-        .extension()
-        .is_some_and(|end| end == folder::PARTIAL || end == folder::REMOVED)
-    {
-        return Err(at(&path)("this backup is incomplete: choose another one"));
-    }
-    let folders = folder::list(&path, "");
-    if let Some((newest, older)) = folders.split_last() {
-        refuse_doubtful(newest, older)?;
-        return Ok(newest.clone());
-    }
-    if [MANIFEST, TARBALL, HISTORY]
-        .iter()
-        .any(|name| path.join(name).exists())
-    {
-        return Ok(path);
-    }
-    Err(at(&path)(
-        "it contains no backup: give a folder that mles backup has made",
-    ))
-}
-
-/// A server that has lost its data goes on making backups, so the newest one may not be the one that is wanted.
-fn refuse_doubtful(newest: &Path, older: &[PathBuf]) -> Result<(), String> {
-    let Ok(manifest) = Manifest::read(newest) else {
-        return Ok(()); // The verification reports that.
-    };
-    let is_better = |other: Manifest| {
-        other.messages / 2 > manifest.messages || other.damage.len() < manifest.damage.len()
-    };
-    match older
-        .iter()
-        .rfind(|folder| Manifest::read(folder).is_ok_and(is_better))
-    {
-        Some(better) => Err(format!(
-            "the newest backup, '{}', is incomplete or has far fewer messages than '{}': name the one that you want",
-            newest.display(),
-            better.display()
-        )),
-        None => Ok(()),
-    }
-}
-
 impl Source {
-    /// Verifies everything but the payloads. It may create the folder `workshop`.
+    /// Verifies the small files. It may fill the folder `workshop`.
     pub(super) fn read(folder: &Path, workshop: &Path) -> Result<Self, String> {
-        if folder.join(MANIFEST).exists() || folder.join(SETTINGS).exists() {
-            return match Manifest::read(folder) {
-                Ok(manifest) => Ok(Self::with_manifest(folder, manifest)),
-                Err(why) => Self::without_manifest(folder, why),
-            };
-        }
+        let has = |name| medium::exists(&folder.join(name));
         let mut source = Self {
-            history: Some(folder.join(HISTORY)).filter(|file| file.exists()),
+            history: has(HISTORY).then(|| folder.join(HISTORY)),
             ..Self::default()
         };
-        if source.history.is_none() {
+        let mut needs_history = false;
+        if has(MANIFEST) || has(SETTINGS) {
+            match Manifest::read(folder) {
+                Ok(manifest) => source.add_listed(folder, manifest),
+                Err(ManifestError::Damaged(why)) => source.add_unlisted(folder, workshop, why)?,
+                Err(ManifestError::NewerFormat) => {
+                    return Err(at(folder)(
+                        "a newer version of Mles has made this backup: install that version",
+                    ));
+                }
+            }
+        } else {
+            needs_history = true;
+            if has(TARBALL) {
+                source.add_tarball(&folder.join(TARBALL), &workshop.join("tarball"))?;
+            }
+        }
+
+        if source.history.is_none() && (needs_history || source.history_hash.is_some()) {
             source
                 .bundle
                 .damage
                 .push(at(&folder.join(HISTORY))("it is missing"));
         }
-        if folder.join(TARBALL).exists() {
-            source.add_tarball(&folder.join(TARBALL), workshop)?;
-        }
         Ok(source)
     }
 
     /// Collects the files as from a server, without a verification.
-    fn without_manifest(folder: &Path, why: String) -> Result<Self, String> {
-        let config = folder.join(CONFIG);
+    fn add_unlisted(&mut self, folder: &Path, workshop: &Path, why: String) -> Result<(), String> {
+        for name in [SETTINGS, DATA] {
+            import(&folder.join(name), &workshop.join(name), 3).map_err(at(workshop))?;
+        }
+        let config = workshop.join(CONFIG);
         bundle::read(&config).map_err(|_| why.clone())?;
         let mut inventory =
             Inventory::of_file(Some(&config), &|_| None).map_err(|exit| exit.stderr)?;
-        inventory.data_directory = Some(folder.join(bundle::DATA));
-        let mut bundle = Bundle::collect(&inventory);
-        bundle.damage.push(why);
-        Ok(Self {
-            bundle,
-            history: Some(folder.join(HISTORY)).filter(|file| file.exists()),
-            has_unknown_loss: true,
-            ..Self::default()
-        })
+        inventory.data_directory = Some(workshop.join(DATA));
+        self.bundle = Bundle::collect(&inventory);
+        self.bundle.damage.push(why);
+        self.has_unknown_loss = true;
+        Ok(())
     }
 
-    fn with_manifest(folder: &Path, manifest: Manifest) -> Self {
-        let old_damage = manifest
-            .damage
-            .iter()
-            .map(|line| format!("the backup was incomplete when it was made: {line}"));
-        let mut source = Self {
-            has_unknown_loss: manifest.has_unknown_loss,
-            old_damage: old_damage.collect(),
-            history_origin: manifest.history_origin,
-            ..Self::default()
-        };
-        source.bundle.named = manifest.named;
+    fn add_listed(&mut self, folder: &Path, mut manifest: Manifest) {
+        let old_damage = manifest.damage.iter();
+        self.old_damage.extend(
+            old_damage.map(|line| format!("the backup was incomplete when it was made: {line}")),
+        );
+        self.has_unknown_loss = manifest.has_unknown_loss;
+        self.history_origin = manifest.history_origin;
+        self.history_hash = manifest.files.remove(HISTORY);
+        self.lineage = manifest.lineage;
+        self.is_from_replica = manifest.copied.is_some();
+        self.settings_time = Some(manifest.copied.unwrap_or(manifest.time));
+        self.bundle.named = manifest.named;
+
         for (name, expected) in manifest.files {
             let path = folder.join(&name);
-            let found = if name == HISTORY {
-                let found = folder::hash_file(&path);
-                source.has_unknown_loss |= found.as_ref().ok() != Some(&expected);
-                source.history = Some(path.clone()).filter(|file| file.exists());
-                found
-            } else {
-                bundle::read(&path).map(|content| {
-                    let found = folder::hash(&content);
-                    // Nothing works without the settings, which are checked again before they are used.
-                    if found == expected || name == CONFIG {
-                        source.bundle.files.insert(name, content);
-                    }
-                    found
-                })
+            let read =
+                medium::open(&path).and_then(|file| bundle::read_open(file, bundle::FILE_MAX));
+            let Ok(content) = read.map_err(|error| self.bundle.damage.push(at(&path)(error)))
+            else {
+                continue;
             };
-            match found {
-                Ok(found) if found == expected => {}
-                Ok(_) => source.bundle.damage.push(at(&path)("it is altered")),
-                Err(error) => source.bundle.damage.push(at(&path)(error)),
+            let is_intact = folder::hash(&content) == expected;
+            if !is_intact {
+                self.bundle.damage.push(at(&path)("it is altered"));
+            }
+            // Nothing works without the settings, which are checked again before they are used.
+            if is_intact || name == CONFIG {
+                self.bundle.files.insert(name, content);
             }
         }
-        source
     }
 
     /// Collects the files as from a server whose root directory is the unpacked tarball.
@@ -202,10 +164,34 @@ impl Source {
     }
 }
 
+/// Copies a file, or a folder down to this depth. The verification reports what is missing.
+pub(super) fn import(from: &Path, to: &Path, depth: u8) -> io::Result<()> {
+    let file = match medium::open(from) {
+        Ok(file) => file,
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => return Err(error),
+        Err(_) => return Ok(()),
+    };
+    let found = file.metadata()?;
+    if found.is_file() {
+        copy_readable(&file, to)?;
+    } else if found.is_dir() && depth > 0 {
+        create_private_folder(to)?;
+        for entry in medium::list(from)? {
+            import(
+                &entry,
+                &to.join(entry.file_name().unwrap_or_default()),
+                depth - 1,
+            )?;
+        }
+        sync_folder(to)?;
+    }
+    Ok(())
+}
+
 /// Unpacks what settings can name. Returns whether the tarball contains more than the server's two directories.
 fn unpack(tarball: &Path, root: &Path) -> io::Result<bool> {
-    std::fs::create_dir(root)?;
-    let mut archive = tar::Archive::new(GzDecoder::new(File::open(tarball)?));
+    create_private_folder(root)?;
+    let mut archive = tar::Archive::new(GzDecoder::new(medium::open(tarball)?));
     let mut has_others = false;
     for entry in archive.entries()? {
         let mut entry = entry?;

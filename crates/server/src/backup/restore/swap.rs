@@ -13,107 +13,159 @@ use serde::{Deserialize, Serialize};
 
 use crate::backup::{at, folder};
 use crate::history::contents::snapshot::{create_private_folder, sync_folder};
+use crate::user::User;
 
 const STAGE: &str = "restore.partial";
+
+/// Who changes a file.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) enum Role {
+    /// The server's user, as whom the restore runs.
+    #[default]
+    Owner,
+    /// The user who may change the settings. The journal belongs to this user.
+    Installer,
+}
 
 /// Dropping it removes the staged files, unless the journal needs them.
 pub(super) struct Swap {
     journal: PathBuf,
-    /// The folders for new files, with their locks.
-    stages: BTreeMap<PathBuf, File>,
-    /// For each path, the file that takes its place, if any.
-    changes: BTreeMap<PathBuf, Option<PathBuf>>,
+    owner: User,
+    installer: User,
+    began: Timestamp,
+    /// The folders for new files.
+    stages: BTreeMap<PathBuf, Stage>,
+    changes: BTreeMap<PathBuf, Change>,
+}
+
+struct Stage {
+    role: Role,
+    _lock: File,
 }
 
 /// An entry of the journal.
 #[derive(Serialize, Deserialize)]
 struct Change {
     path: PathBuf,
+    /// The file that takes its place, if any.
     new: Option<PathBuf>,
     aside: PathBuf,
+    #[serde(default)]
+    role: Role,
 }
 
 impl Swap {
-    pub(super) fn new(journal: PathBuf) -> Self {
+    pub(super) fn new(journal: PathBuf, installer: &User) -> Self {
         Self {
             journal,
+            owner: User::current(),
+            installer: installer.clone(),
+            began: Timestamp::now(),
             stages: BTreeMap::new(),
             changes: BTreeMap::new(),
         }
     }
 
+    pub(super) fn user(&self, role: Role) -> &User {
+        match role {
+            Role::Owner => &self.owner,
+            Role::Installer => &self.installer,
+        }
+    }
+
     /// The private folder for new files of this directory.
-    pub(super) fn stage(&mut self, directory: &Path) -> Result<PathBuf, String> {
+    pub(super) fn stage(&mut self, role: Role, directory: &Path) -> Result<PathBuf, String> {
+        let _acting = self.user(role).enter();
         let stage = directory.canonicalize().map_err(at(directory))?.join(STAGE);
         if !self.stages.contains_key(&stage) {
-            let lock = create_stage(&stage).map_err(at(directory))?;
-            self.stages.insert(stage.clone(), lock);
+            let _lock = create_stage(&stage).map_err(at(&stage))?;
+            self.stages.insert(stage.clone(), Stage { role, _lock });
         }
         Ok(stage)
     }
 
-    pub(super) fn replace(&mut self, path: PathBuf, new: PathBuf) {
-        self.changes.insert(path, Some(new));
+    pub(super) fn replace(&mut self, role: Role, path: PathBuf, new: PathBuf) {
+        self.change(role, path).new = Some(new);
     }
 
-    pub(super) fn set_aside(&mut self, path: PathBuf) {
-        self.changes.entry(path).or_default();
+    /// Returns where the file will be.
+    pub(super) fn set_aside(&mut self, role: Role, path: PathBuf) -> &Path {
+        &self.change(role, path).aside
+    }
+
+    fn change(&mut self, role: Role, path: PathBuf) -> &mut Change {
+        let aside = folder::dated(parent(&path), "before-restore", self.began)
+            .join(path.file_name().unwrap_or_default());
+        let change = Change {
+            path: path.clone(),
+            new: None,
+            aside,
+            role,
+        };
+        let change = self.changes.entry(path).or_insert(change);
+        change.role = role;
+        change
     }
 
     /// Returns the folders with the old files.
-    pub(super) fn commit(self) -> Result<BTreeSet<PathBuf>, String> {
-        let now = Timestamp::now();
-        let changes = Vec::from_iter(self.changes.iter().map(|(path, new)| {
-            Change {
-                aside: folder::dated(parent(path), "before-restore", now)
-                    .join(path.file_name().unwrap_or_default()),
-                path: path.clone(),
-                new: new.clone(),
-            }
-        }));
-        for stage in self.stages.keys() {
-            sync_folder(stage)
-                .and_then(|()| sync_folder(parent(stage)))
-                .map_err(at(stage))?;
+    pub(super) fn commit(mut self) -> Result<BTreeSet<PathBuf>, String> {
+        for (path, stage) in &self.stages {
+            let _acting = self.user(stage.role).enter();
+            sync_folder(path)
+                .and_then(|()| sync_folder(parent(path)))
+                .map_err(at(path))?;
         }
+
+        let _installer = self.installer.enter();
+        let changes = Vec::from_iter(std::mem::take(&mut self.changes).into_values());
         let text = serde_json::to_vec_pretty(&changes).map_err(at(&self.journal))?;
         file::replace(&self.journal, &text).map_err(at(&self.journal))?;
-        execute(&self.journal, &changes)
+        self.execute(&changes)
+    }
+
+    /// Finishes an interrupted swap, if there is one. Returns the folders with the old files.
+    pub(super) fn resume(self) -> Result<BTreeSet<PathBuf>, String> {
+        let _installer = self.installer.enter();
+        let journal = &self.journal;
+        if !journal.exists() {
+            return Ok(BTreeSet::new());
+        }
+        let stage = journal.with_file_name(STAGE);
+        let _lock = lock(&stage).map_err(at(&stage))?;
+        let text = fs::read(journal).map_err(at(journal))?;
+        let changes: Vec<Change> = serde_json::from_slice(&text).map_err(at(journal))?;
+        self.execute(&changes)
+    }
+
+    fn execute(&self, changes: &[Change]) -> Result<BTreeSet<PathBuf>, String> {
+        let apply = |change: &Change| self.user(change.role).act(|| change.apply());
+        let undo = |change: &Change| self.user(change.role).act(|| change.undo());
+        let applied = changes.iter().try_for_each(apply);
+        if applied.is_err() {
+            changes.iter().rev().try_for_each(undo)?;
+        }
+
+        let journal = &self.journal;
+        fs::remove_file(journal)
+            .and_then(|()| sync_folder(parent(journal)))
+            .map_err(at(journal))?;
+        let folders = changes
+            .iter()
+            .map(|change| parent(&change.aside).to_owned());
+        applied.map(|()| folders.filter(|folder| folder.exists()).collect())
     }
 }
 
 impl Drop for Swap {
     fn drop(&mut self) {
-        for stage in self.stages.keys().filter(|_| !self.journal.exists()) {
-            let _ = fs::remove_dir_all(stage); // The next restore tries again.
+        if self.installer.act(|| self.journal.exists()) {
+            return;
+        }
+        for (path, stage) in &self.stages {
+            // The next restore tries again.
+            let _ = self.user(stage.role).act(|| fs::remove_dir_all(path));
         }
     }
-}
-
-/// Finishes an interrupted swap, if there is one. Returns the folders with the old files.
-pub(super) fn resume(journal: &Path) -> Result<BTreeSet<PathBuf>, String> {
-    if !journal.exists() {
-        return Ok(BTreeSet::new());
-    }
-    let stage = journal.with_file_name(STAGE);
-    let _lock = lock(&stage).map_err(at(&stage))?;
-    let text = fs::read(journal).map_err(at(journal))?;
-    let changes: Vec<Change> = serde_json::from_slice(&text).map_err(at(journal))?;
-    execute(journal, &changes)
-}
-
-fn execute(journal: &Path, changes: &[Change]) -> Result<BTreeSet<PathBuf>, String> {
-    let applied = changes.iter().try_for_each(Change::apply);
-    if applied.is_err() {
-        changes.iter().rev().try_for_each(Change::undo)?;
-    }
-    fs::remove_file(journal)
-        .and_then(|()| sync_folder(parent(journal)))
-        .map_err(at(journal))?;
-    let folders = changes
-        .iter()
-        .map(|change| parent(&change.aside).to_owned());
-    applied.map(|()| folders.filter(|folder| folder.exists()).collect())
 }
 
 /// Both methods can be repeated after an interruption of either.
@@ -181,8 +233,11 @@ fn lock(stage: &Path) -> io::Result<File> {
     Ok(lock)
 }
 
+/// A file that this user may not see is not gone.
 fn exists(path: &Path) -> bool {
-    path.symlink_metadata().is_ok()
+    !path
+        .symlink_metadata()
+        .is_err_and(|error| error.kind() != ErrorKind::PermissionDenied)
 }
 
 /// All paths of a restore are absolute.
@@ -199,15 +254,15 @@ mod tests {
     fn a_failed_rename_undoes_the_others() {
         let folder = TestDir::new();
         let path = |name: &str| folder.path().join(name);
-        let mut swap = Swap::new(path("journal"));
-        let stage = swap.stage(folder.path()).unwrap();
+        let mut swap = Swap::new(path("journal"), &User::CALLER);
+        let stage = swap.stage(Role::Owner, folder.path()).unwrap();
         for name in ["a", "b"] {
             fs::write(path(name), "old").unwrap();
             fs::write(stage.join(name), "new").unwrap();
         }
-        swap.replace(path("a"), stage.join("a"));
-        swap.set_aside(path("b"));
-        swap.replace(path("missing/c"), stage.join("b"));
+        swap.replace(Role::Owner, path("a"), stage.join("a"));
+        swap.set_aside(Role::Owner, path("b"));
+        swap.replace(Role::Owner, path("missing/c"), stage.join("b"));
         assert!(swap.commit().is_err());
         assert_eq!(
             ["a", "b"].map(|name| fs::read_to_string(path(name)).unwrap()),

@@ -6,20 +6,21 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use super::Options;
-use crate::backup::daily;
 use crate::backup::save::{self, Destination, Saved};
+use crate::backup::{daily, stall};
 use crate::cli::shared::installed::Installed;
 use crate::cli::shared::key_file_location::SERVICE_CONFIG;
 use crate::cli::shared::progress::with_progress;
 use crate::cli::shared::server_location::SERVICE_DIRECTORY;
 use crate::cli::shared::terminal::{one_line, say};
-use crate::cli::shared::{arguments, key_file};
+use crate::cli::shared::{arguments, key_file, owner};
 use crate::cli::{Arguments, Failure};
 use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
 use crate::control::{Client, Status};
 use crate::protection::{INCOMPLETE, complete_until};
+use crate::user::User;
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
@@ -28,11 +29,17 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         daily::run(directory)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let (inventory, status) = find(options, env)?;
+    let Found {
+        inventory,
+        status,
+        owner,
+    } = find(options, env)?;
     let saved = with_progress("Saving the settings", |progress| {
-        let destination = Destination::open(directory, progress)
+        let _writer = owner.or_caller(directory).enter();
+        let destination = Destination::open(directory, owner, progress)
             .map_err(|error| save::explain(directory, &error))?;
-        destination.save(None, &inventory, progress)
+        User::CALLER.act(stall::exit_if_stalled)?;
+        destination.save_once(&inventory, progress)
     });
     let Saved {
         made,
@@ -49,7 +56,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         None => say("Saved and verified the backup, without any messages."),
     }
     if let Some(history_file) = inventory.history_of_invited_replica() {
-        if let Some(time) = time_of_copy(history_file) {
+        if let Some(time) = crate::invited::copy::time(history_file) {
             say(&format!(
                 "This is a backup of the main server. The last change of its settings and keys arrived at {time:.0}."
             ));
@@ -72,6 +79,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         .metadata()
         .is_ok_and(|folder| folder.mode() & 0o077 != 0);
     let warnings = [
+        made.is_temporary.then(|| "this backup vanishes with a restart: copy it to a disk".to_owned()),
         is_open.then(|| {
             "this disk lets other users read the backup and its keys: mount it with uid=USER,umask=077"
                 .to_owned()
@@ -104,13 +112,16 @@ fn report_replica(status: &Status) {
     }
 }
 
-fn time_of_copy(history_file: &Path) -> Option<jiff::Timestamp> {
-    let copy = crate::invited::copy::path(history_file).metadata().ok()?;
-    copy.modified().ok()?.try_into().ok()
+/// The server to save.
+struct Found {
+    inventory: Inventory,
+    status: Status,
+    /// The server chooses the paths of its inventory, so only its own user may open them.
+    owner: User,
 }
 
 /// Asks the running server, and reads the settings only if none runs. The status is then empty.
-fn find(options: Options, env: Env<'_>) -> Result<(Inventory, Status), Failure> {
+fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     if options.server.is_given() {
         return Ok(ask(&Client::find(&options.server.resolve(env))?)?);
     }
@@ -126,6 +137,7 @@ fn find(options: Options, env: Env<'_>) -> Result<(Inventory, Status), Failure> 
                 .into(),
         );
     }
+    let _reader = owner::of_path(&installed.config_file)?.enter();
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let file = Some(&*installed.config_file).filter(|file| installed.is_named || file.exists());
     let location = options.server.resolve_with(
@@ -148,7 +160,16 @@ fn find(options: Options, env: Env<'_>) -> Result<(Inventory, Status), Failure> 
         ),
         ([], Some(_)) => {
             let settings = Settings::load(inventory::arguments(file), variables, &|_| Vec::new())?;
-            Ok((settings.inventory, Status::default()))
+            let data = settings.inventory.data_directory.as_deref();
+            let owner = match data.filter(|_| User::current().is_root()) {
+                Some(directory) => owner::of_path(directory)?,
+                None => User::current(),
+            };
+            Ok(Found {
+                inventory: settings.inventory,
+                status: Status::default(),
+                owner,
+            })
         }
         ([server], Some(file)) if server.status()?.config.is_none() => {
             let file = file.display();
@@ -159,7 +180,8 @@ fn find(options: Options, env: Env<'_>) -> Result<(Inventory, Status), Failure> 
     }
 }
 
-fn ask(server: &Client) -> Result<(Inventory, Status), String> {
+fn ask(server: &Client) -> Result<Found, String> {
+    let owner = user_of(server)?;
     let inventory = server.inventory()?;
     let status = server.status().unwrap_or_default();
     for problem in &status.problems {
@@ -174,7 +196,22 @@ fn ask(server: &Client) -> Result<(Inventory, Status), String> {
             ));
         }
     }
-    Ok((inventory, status))
+    Ok(Found {
+        inventory,
+        status,
+        owner,
+    })
+}
+
+/// A user who can't reach its own socket runs with other mounts, as with systemd's `DynamicUser`.
+/// Only root can read the files of such a server.
+fn user_of(server: &Client) -> Result<User, String> {
+    let socket = server.socket();
+    let owner = owner::of_path(socket)?;
+    match socket.symlink_metadata() {
+        Ok(file) if owner.is_root() => Ok(owner::of_file(&file)?.or_caller(socket)),
+        _ => Ok(owner),
+    }
 }
 
 fn left_out(inventory: &Inventory) -> Vec<String> {

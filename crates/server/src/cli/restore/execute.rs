@@ -1,43 +1,61 @@
 //! Stops the server, restores its files, and says how to continue.
 
 use std::cell::Cell;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use rustix::process::geteuid;
-
 use super::Options;
-use crate::backup::restore::{self, Owner, Report, Restore, source};
+use crate::backup::restore::{self, Choice, Keys, Report, Restore, Stop, newest};
 use crate::backup::restore_journal;
 use crate::cli::setup::installation::Installation;
 use crate::cli::shared::installed::Installed;
 use crate::cli::shared::progress::with_progress;
 use crate::cli::shared::terminal::say;
-use crate::cli::shared::{arguments, key_file};
+use crate::cli::shared::{arguments, hint, key_file, owner};
 use crate::cli::{Arguments, Failure};
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
 use crate::control::{Client, Location};
 use crate::history::file::lock::Lock;
+use crate::program::banner::shell_word;
+use crate::tls::self_signed::data_directory;
+use crate::user::User;
+
+const NO_DIRECTORY: &str = "there is no data directory: set HOME or XDG_DATA_HOME";
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
     let installed = Installed::find(options.config.clone(), env)?;
     let config_file = &*installed.config_file;
     let variables: Env<'_> = &|name| installed.variable(name, env);
+    let failed = |why| format!("nothing was restored: {why}");
+    let _owner = owner(&installed, variables).map_err(failed)?.enter();
     let has_stopped = Cell::new(false);
-    let report = replace_files(&options, &installed, variables, &has_stopped).map_err(|why| {
-        match (restore_journal(config_file).exists(), has_stopped.get()) {
-            (true, _) => format!("the restore is unfinished, so fix this error and repeat it: {why}"),
-            (false, true) => format!("nothing was restored, and the server is stopped until you run 'sudo systemctl start mles': {why}"),
-            (false, false) => format!("nothing was restored: {why}"),
+    let report = match replace_files(&options, &installed, variables, &has_stopped) {
+        Ok(report) => report,
+        Err(Stop { why, choices }) => {
+            let why = match (restore_journal(config_file).exists(), has_stopped.get()) {
+                (true, _) => {
+                    format!("the restore is unfinished, so fix this error and repeat it: {why}")
+                }
+                (false, true) => format!(
+                    "nothing was restored, and the server is stopped until you run 'sudo systemctl start mles': {why}"
+                ),
+                (false, false) => failed(why),
+            };
+            say(&format!("error: {why}"));
+            choices.iter().for_each(|choice| offer(choice, &options));
+            return Ok(ExitCode::FAILURE);
         }
-    })?;
+    };
 
     match &report.history {
         Some(history) => say(&format!("Restored the backup ({}).", history.summary())),
+        None if options.take_over => {
+            say("Installed the main server's settings and keys, and kept the archive.")
+        }
         None => say("Restored the backup, which contains no messages."),
     }
     for folder in &report.set_aside {
@@ -70,29 +88,39 @@ fn replace_files(
     installed: &Installed,
     env: Env<'_>,
     has_stopped: &Cell<bool>,
-) -> Result<Report, String> {
+) -> Result<Report, Stop> {
     let config_file = &*installed.config_file;
-    if installed.service.is_some() && !geteuid().is_root() {
-        return Err(
-            "run this command with sudo, or give --config FILE to restore a server of your own"
-                .to_owned(),
-        );
-    }
     if config_file.is_dir() {
         return Err(format!(
             "--config: '{}' is a directory: give a name such as mles.toml",
             config_file.display()
-        ));
+        )
+        .into());
     }
-    let backup = source::find(&options.path)?;
-    for folder in restore::finish_interrupted(config_file)? {
+    let owner = User::current();
+    let installer = &owner.or_caller(&config_file.with_file_name(""));
+    let backup = options
+        .path
+        .as_ref()
+        .map(|path| newest::find(&owner.resolve(path).path))
+        .transpose()?;
+    let finished = restore::finish_interrupted(config_file, installer)?;
+    for folder in &finished {
         say(&format!(
             "Finished an interrupted restore. The files from before it are in '{}'.",
             folder.display()
         ));
     }
-    say(&format!("Restoring '{}'.", backup.display()));
-    let mut current = Inventory::of_file(Some(config_file), env).map_err(|exit| exit.stderr)?;
+    match &backup {
+        Some(backup) => say(&format!("Restoring '{}'.", backup.display())),
+        None if !finished.is_empty() => return Ok(Report::default()),
+        None => {}
+    }
+
+    let current = owner
+        .or_caller(config_file)
+        .act(|| Inventory::of_file(Some(config_file), env));
+    let mut current = current.map_err(|exit| exit.stderr)?;
     if installed.service.is_none() {
         // The server may start without this shell's MLES_KEY, and must not be open then.
         current.secrets.clear();
@@ -100,7 +128,7 @@ fn replace_files(
     let data_directory = current
         .data_directory
         .as_deref()
-        .ok_or("there is no data directory: set HOME or XDG_DATA_HOME")?;
+        .ok_or(NO_DIRECTORY.to_owned())?;
     let other = data_directory.join("mles.toml");
     if installed.is_named
         && other.exists()
@@ -109,17 +137,20 @@ fn replace_files(
         return Err(format!(
             "the certificates and push data in '{}' belong to another server: set XDG_DATA_HOME to a new directory",
             data_directory.display()
-        ));
+        ).into());
     }
     with_progress("Verifying the backup", |progress| {
         let restore = Restore {
-            backup: &backup,
+            backup: backup.as_deref(),
             config_file,
             data_directory,
             current: &current,
             env,
-            owner: owner(installed, data_directory)?,
-            revives_keys: options.revive_keys,
+            installer,
+            keys: options
+                .revive_keys
+                .then_some(Keys::Revived)
+                .or(options.keep_keys.then_some(Keys::Current)),
             revives_messages: options.revive_messages,
             accepts_damage: options.allow_damage,
             progress,
@@ -130,7 +161,8 @@ fn replace_files(
         restore.run(&|| {
             // Even a service that is not running may be about to start again.
             if installed.service.is_some() {
-                let stopped = Command::new("systemctl").args(["stop", "mles"]).output();
+                let stopped =
+                    User::CALLER.act(|| Command::new("systemctl").args(["stop", "mles"]).output());
                 has_stopped
                     .set(has_stopped.get() || stopped.is_ok_and(|output| output.status.success()));
             }
@@ -160,42 +192,66 @@ fn require_no_server(restore: &Restore<'_>) -> Result<(), String> {
 }
 
 /// The user of the service, or else the owner of the data directory, as in a container.
-fn owner(installed: &Installed, data_directory: &Path) -> Result<Option<Owner>, String> {
-    if !geteuid().is_root() {
-        return Ok(None);
+fn owner(installed: &Installed, env: Env<'_>) -> Result<User, String> {
+    if installed.service.is_some() && !User::CALLER.is_root() {
+        return Err(
+            "run this command with sudo, or give --config FILE to restore a server of your own"
+                .to_owned(),
+        );
     }
-    let Some(name) = installed
+    if let Some(name) = installed
         .service
         .as_ref()
-        .and_then(|service| service.user.as_deref())
-    else {
-        let directory = data_directory
-            .ancestors()
-            .find_map(|path| path.metadata().ok());
-        return Ok(directory.map(|directory| Owner {
-            user: directory.uid(),
-            group: directory.gid(),
-        }));
-    };
-    let number = |option| {
-        let output = Command::new("id").args([option, name]).output().ok()?;
-        String::from_utf8(output.stdout).ok()?.trim().parse().ok()
-    };
-    let (user, group) = number("-u")
-        .zip(number("-g"))
-        .ok_or_else(|| format!("the user {name} does not exist: finish the installation first"))?;
-    Ok(Some(Owner { user, group }))
+        .and_then(|service| service.user.as_ref())
+    {
+        let missing = || format!("the user {name} does not exist: finish the installation first");
+        return User::new(owner::account(name).ok_or_else(missing)?);
+    }
+    match owner::of_data(&data_directory(env).ok_or(NO_DIRECTORY)?)? {
+        owner if owner.is_root() => owner::of_path(&installed.config_file),
+        owner => Ok(owner),
+    }
+}
+
+/// Prints a command that decides a conflict, and keeps the options of this one.
+fn offer(choice: &Choice, options: &Options) {
+    let mut words = vec!["restore".to_owned()];
+    if let Some(backup) = &choice.backup {
+        words.push(shell_word(backup.display().to_string()));
+        let given = [
+            ("--keep-keys", options.keep_keys && choice.option.is_none()),
+            ("--revive-keys", options.revive_keys),
+            ("--revive-messages", options.revive_messages),
+            ("--allow-damage", options.allow_damage),
+        ];
+        words.extend(
+            given
+                .iter()
+                .filter(|(_, is_given)| *is_given)
+                .map(|(name, _)| (*name).to_owned()),
+        );
+    }
+    words.extend(choice.option.map(str::to_owned));
+    words.extend(
+        options
+            .config
+            .iter()
+            .flat_map(std::path::absolute)
+            .map(|file| format!("--config {}", shell_word(file.display().to_string()))),
+    );
+    say(&format!("{}:", choice.purpose));
+    say(&format!("    {} {}", hint::program(), words.join(" ")));
 }
 
 /// Prints what would keep the server from starting here, such as an address of the former machine.
 fn check_settings(installed: &Installed) -> bool {
-    let checked = std::env::current_exe().and_then(|program| {
-        let mut command = Command::new(program);
-        if installed.service.is_none() {
-            command.arg("--config").arg(&installed.config_file);
-        }
-        command.arg("--check-config").output()
-    });
+    // The server's user can run the program by this path, even if it can't reach the program's folder.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("mles").arg("--check-config");
+    let checked = match installed.service {
+        Some(_) => User::CALLER.act(|| command.output()),
+        None => command.arg("--config").arg(&installed.config_file).output(),
+    };
     let checked =
         checked.inspect_err(|error| say(&format!("error: can't check the settings: {error}")));
     checked.is_ok_and(|output| {

@@ -6,6 +6,7 @@ use std::path::{PathBuf, absolute};
 use super::key_file_location::default_config;
 use crate::config::variables::IMAGE_VARIABLE;
 use crate::program::banner::{self, shell_word};
+use crate::user::User;
 
 /// The first argument of this process, in a form that works in any directory.
 pub(crate) fn started_as() -> Option<OsString> {
@@ -24,7 +25,7 @@ pub(crate) fn program() -> String {
     if std::env::var_os(IMAGE_VARIABLE).is_some() {
         return "docker exec -it mles mles".to_owned();
     }
-    let uses_sudo = std::env::var_os("SUDO_USER").is_some() && rustix::process::geteuid().is_root();
+    let uses_sudo = std::env::var_os("SUDO_USER").is_some() && User::CALLER.is_root();
     let sudo = if uses_sudo { "sudo " } else { "" };
     format!("{sudo}{}", banner::program(started_as()))
 }
@@ -51,6 +52,12 @@ pub(crate) fn show_links(who: &str) -> String {
         shell_word(who.to_owned()),
         url.unwrap_or_default()
     ))
+}
+
+/// The configuration file that this process reads, if any.
+pub(crate) fn config_file() -> Option<PathBuf> {
+    let usual = default_config(&|name| std::env::var_os(name));
+    file("--config", "MLES_CONFIG").or(usual.filter(|_| file("--keys", "MLES_KEYS").is_none()))
 }
 
 fn file(option: &str, variable: &str) -> Option<PathBuf> {

@@ -10,10 +10,12 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::locked_file::LockedFile;
+use super::owner;
 use super::terminal::say;
 use crate::control::{Client, Location};
 use crate::keys;
 use crate::keys::edit::KeyText;
+use crate::user::User;
 
 /// The time in microseconds since 1970.
 pub(crate) fn now() -> u64 {
@@ -50,6 +52,10 @@ pub(crate) fn status(has_full_effect: bool) -> ExitCode {
 
 /// Lets the packaged service read a new file among its settings.
 pub(crate) fn give_to_service(path: &Path) -> Option<()> {
+    // In its own folders, the service has created the file, and may have replaced it with a link.
+    owner::of_path(path)
+        .ok()
+        .filter(|user| *user == User::CALLER)?;
     path.canonicalize().ok()?.strip_prefix("/etc/mles").ok()?;
     let groups = fs::read_to_string("/etc/group").ok()?;
     let entry = groups.lines().find_map(|line| line.strip_prefix("mles:"))?;

@@ -14,8 +14,10 @@ use rustix::fs::{
 };
 use rustix::io::Errno;
 
+use super::owner;
 use super::terminal::say;
 use crate::keys::BYTES_MAX;
+use crate::user::User;
 
 /// The suffix of the second file during a change.
 const ASIDE: &str = ".mles-edit";
@@ -26,6 +28,7 @@ pub struct LockedFile {
     /// Without symbolic links.
     path: PathBuf,
     content: Vec<u8>,
+    user: User,
     /// A new file is removed again if it stays empty.
     pub(crate) is_new: bool,
 }
@@ -33,12 +36,20 @@ pub struct LockedFile {
 impl LockedFile {
     /// Waits for the lock of an existing file.
     pub fn open(path: &Path) -> Result<Self, String> {
-        Self::lock(path, false).map_err(|error| explain(path, &error))
+        Self::lock_as_owner(path, false)
     }
 
     /// Only this user can read a new file.
     pub(crate) fn open_or_create(path: &Path) -> Result<Self, String> {
-        Self::lock(path, true).map_err(|error| explain(path, &error))
+        Self::lock_as_owner(path, true)
+    }
+
+    fn lock_as_owner(path: &Path, may_create: bool) -> Result<Self, String> {
+        let mut user = User::current();
+        if user.is_root() {
+            user = owner::of_path(path)?;
+        }
+        user.act(|| Self::lock(path, may_create).map_err(|error| explain(path, &error)))
     }
 
     fn lock(path: &Path, may_create: bool) -> io::Result<Self> {
@@ -69,6 +80,7 @@ impl LockedFile {
                     file,
                     path,
                     content,
+                    user: User::current(),
                     is_new,
                 });
             }
@@ -82,6 +94,7 @@ impl LockedFile {
 
     /// Replaces the content.
     pub fn write(&mut self, content: &[u8]) -> Result<(), String> {
+        let _acting = self.user.enter();
         if content != self.content {
             self.store(content)
                 .map_err(|error| explain(&self.path, &error))?;
@@ -148,6 +161,7 @@ impl LockedFile {
 
 impl Drop for LockedFile {
     fn drop(&mut self) {
+        let _acting = self.user.enter();
         if self.is_new && fs::metadata(&self.path).is_ok_and(|file| file.len() == 0) {
             let _ = fs::remove_file(&self.path);
         }
@@ -203,6 +217,9 @@ fn overwrite(file: &File, length: usize, content: &[u8]) -> io::Result<()> {
 
 pub(crate) fn explain(path: &Path, error: &io::Error) -> String {
     let advice = match error.kind() == ErrorKind::PermissionDenied {
+        true if User::CALLER.is_root() => {
+            "give the file to the server's user, who owns its directory"
+        }
         true => "run this command with sudo",
         false => "nothing was changed",
     };

@@ -12,22 +12,32 @@ use rustix::io::Errno;
 
 use super::snapshot::{Snapshot, sync_folder};
 use super::source::{open, with_path};
+use crate::disk::{Disk, RESERVE};
 use crate::history::base::location::{directory_of, folder_of, log_of};
 use crate::history::base::progress::OnProgress;
 use crate::history::file::sql::number;
 use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
+use crate::user::User;
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
 pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec<String>, String> {
     with_path(path, || require_payloads(path))?;
+    let reader = &User::current();
+    let _writer = reader.or_caller(copy).enter();
+    let disk = Disk::of(copy);
+    let shares_disk = [path, &folder_of(path)]
+        .iter()
+        .any(|data| Disk::of(data).may_be(&disk));
+
     refuse_existing(copy)?;
     let draft = with_path(copy, || Draft::create(copy))?;
     let snapshot = Snapshot {
         original: path,
+        reader,
         copy: &draft.file,
         previous: None,
-        reserve: 0,
+        reserve: if shares_disk { RESERVE } else { 0 },
         progress,
     };
     let copied = snapshot.write().map_err(|trouble| {

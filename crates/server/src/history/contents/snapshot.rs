@@ -19,12 +19,13 @@ use crate::history::base::platform::Machine;
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::file::connection::connect;
 use crate::history::file::payload_file::{Flaw, PayloadFile, Verdict};
-use crate::history::file::payloads::unless_missing;
+use crate::history::file::payloads::{locate, unless_missing};
 use crate::history::file::salvage::Replacement;
 use crate::history::file::sql::{PAGE_SIZE, number};
 use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::{vacuum, wal};
+use crate::user::User;
 
 /// Limit on the payload files that a report names.
 const NAMED_MAX: usize = 20;
@@ -33,6 +34,8 @@ const NO_ROOM: &str = "the disk has too little free space";
 
 pub(crate) struct Snapshot<'a> {
     pub(crate) original: &'a Path,
+    /// The user who opens the original's files. The current user writes the copy.
+    pub(crate) reader: &'a User,
     /// An absolute path in a directory that the caller removes after an error.
     pub(crate) copy: &'a Path,
     /// An earlier copy, whose intact payloads are linked instead of written again.
@@ -80,8 +83,7 @@ impl Copied {
 impl Snapshot<'_> {
     /// Leaves out damaged payloads, but fails if the database is damaged.
     pub(crate) fn write(&self) -> Result<Copied, Trouble> {
-        wal::check(self.original)?;
-        let original = open(self.original)?;
+        let original = self.open_original()?;
         let size = vacuum::used_bytes(&original)?;
         self.require_room(size)?;
         create_private(self.copy)?;
@@ -91,7 +93,9 @@ impl Snapshot<'_> {
             size,
         ));
         original.execute("VACUUM INTO ?", [self.uri_of_copy()])?;
-        self.complete(Some(&original))
+        let copied = self.complete(Some(&original));
+        self.reader.act(|| drop(original));
+        copied
     }
 
     /// Copies what is readable, even of a damaged database.
@@ -106,6 +110,47 @@ impl Snapshot<'_> {
         Ok(Copied {
             salvaged: Some(why),
             ..self.complete(None)?
+        })
+    }
+
+    /// After this, SQLite opens no further file of the original.
+    fn open_original(&self) -> Result<Connection, Trouble> {
+        let _reader = self.reader.enter();
+        wal::check(self.original)?;
+        let original = open(self.original)?;
+        let mode: String = original.query_row("PRAGMA journal_mode", [], |row| row.get(0))?;
+        if mode != "wal" && *self.reader != User::CALLER {
+            // Unless it keeps its read lock, each transaction looks for a journal and a log.
+            original.execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA schema_version")?;
+        }
+        Ok(original)
+    }
+
+    /// Verifies or salvages a raw copy where it is, so that the disk needs room for only one copy.
+    pub(crate) fn adopt(copy: &Path, progress: OnProgress<'_>) -> Result<Copied, Trouble> {
+        let snapshot = Snapshot {
+            original: copy,
+            reader: &User::current(),
+            copy,
+            previous: None,
+            reserve: 0,
+            progress,
+        };
+        let verify = || {
+            drop(snapshot.open_original()?);
+            connect(copy)?.execute_batch("PRAGMA journal_mode = DELETE")?;
+            snapshot.complete(None)
+        };
+        let why = match verify() {
+            Err(Trouble::Damaged(why)) => why,
+            verified => return verified,
+        };
+
+        progress(Progress::begin("Salvaging messages"));
+        salvage_in_place(copy)?;
+        Ok(Copied {
+            salvaged: Some(why),
+            ..snapshot.complete(None)?
         })
     }
 
@@ -137,23 +182,24 @@ impl Snapshot<'_> {
         if folder_of(self.original).exists() {
             create_private_folder(&folder_of(&raw))?;
         }
-        let database = File::open(self.original)?;
+        let database = self.reader.act(|| File::open(self.original))?;
         self.require_room(2 * database.metadata()?.len())?;
         // While this transaction lasts, a server keeps every page that it changes in the log.
-        let reader = open(self.original).inspect(|reader| {
-            drop(reader.execute_batch("BEGIN; PRAGMA schema_version"));
+        let reader = self.reader.act(|| {
+            open(self.original).inspect(|reader| {
+                drop(reader.execute_batch("BEGIN; PRAGMA schema_version"));
+            })
         });
         copy_readable(&database, &raw)?;
         for part_of in [lock_of, log_of] {
-            if let Some(part) = unless_missing(File::open(part_of(self.original)))? {
+            if let Some(part) =
+                unless_missing(self.reader.act(|| File::open(part_of(self.original))))?
+            {
                 copy_readable(&part, &part_of(&raw))?;
             }
         }
         drop(reader);
-        let machine = Machine::default();
-        let mut replacement = Replacement::create(&raw, &machine)?;
-        replacement.fill(&File::open(&raw)?, machine.unix())?;
-        replacement.install()?;
+        salvage_in_place(&raw)?;
         fs::rename(raw, self.copy)?;
         Ok(fs::remove_dir_all(workshop)?)
     }
@@ -234,24 +280,34 @@ impl Snapshot<'_> {
     /// The previous copy can also supply a payload that the original has lost since.
     fn copy_payload(&self, mut payload: PayloadFile) -> Result<Verdict, Trouble> {
         let mut source = folder_of(self.original);
+        let mut reader = self.reader.clone();
         let target = folder_of(self.copy).join(payload.id.name());
+        if self.original == self.copy {
+            let verdict = payload.verify(&source)?;
+            if verdict.is_err() {
+                locate(&source, payload.id, |path| fs::remove_file(path))?;
+            }
+            return Ok(verdict);
+        }
+
         if let Some(previous) = self.previous.map(folder_of) {
             if payload.checksum.is_none() {
-                payload.checksum = payload.verify(&source)?.ok();
+                payload.checksum = reader.act(|| payload.verify(&source))?.ok();
             }
             if let Ok(checksum) = payload.verify(&previous)? {
                 if fs::hard_link(previous.join(payload.id.name()), &target).is_ok() {
                     return Ok(Ok(checksum));
                 }
                 source = previous;
+                reader = User::current();
             }
         }
-        if let Err(flaw) = payload.open_unverified(&source)? {
+        if let Err(flaw) = reader.act(|| payload.open_unverified(&source))? {
             return Ok(Err(flaw));
         }
         self.require_room(payload.size)?;
         let mut file = create_private(&target)?;
-        let verdict = payload.copy(&source, &mut file)?;
+        let verdict = reader.act(|| payload.copy(&source, &mut file))?;
         match verdict {
             Ok(_) => sync_and_uncache(&file)?,
             Err(_) => fs::remove_file(target)?,
@@ -272,17 +328,35 @@ pub(crate) fn lacks_room(error: &str) -> bool {
     .any(|words| error.contains(words))
 }
 
+fn salvage_in_place(file: &Path) -> Result<(), Trouble> {
+    let machine = Machine::default();
+    let mut replacement = Replacement::create(file, &machine)?;
+    replacement.fill(&File::open(file)?, machine.unix())?;
+    replacement.install().map(drop)
+}
+
 /// Unreadable pages become zeros.
-fn copy_readable(from: &File, to: &Path) -> io::Result<()> {
+pub(crate) fn copy_readable(from: &File, to: &Path) -> io::Result<()> {
     let to = create_private(to)?;
     let length = from.metadata()?.len();
     to.set_len(length)?;
-    let mut page = [0; PAGE_SIZE as usize];
-    for offset in (0..length).step_by(page.len()) {
-        let count = from.read_at(&mut page, offset).unwrap_or(0);
-        to.write_all_at(&page[..count], offset)?;
+    let mut buffer = vec![0; 64 << 10];
+    let mut offset = 0;
+    while offset < length {
+        let count = from.read_at(&mut buffer, offset).unwrap_or(0);
+        to.write_all_at(&buffer[..count], offset)?;
+        offset += if count == 0 {
+            PAGE_SIZE as u64
+        } else {
+            count as u64
+        };
     }
-    Ok(())
+    sync_and_uncache(&to)
+}
+
+/// The size of the database in a copy of this history file, at most.
+pub(crate) fn database_bytes(path: &Path) -> Result<u64, Trouble> {
+    vacuum::used_bytes(&open(path)?)
 }
 
 /// Creates a new file that only this user can read.
@@ -334,6 +408,7 @@ mod tests {
     ) -> Result<Copied, Trouble> {
         Snapshot {
             original,
+            reader: &User::CALLER,
             copy,
             previous: None,
             reserve,

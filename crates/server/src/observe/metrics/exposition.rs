@@ -75,7 +75,7 @@ impl Snapshot {
         }
         if let Some(backups) = &self.backups {
             text.single("mles_backup_last_good_seconds", "Start of the last backup without damage, in seconds since 1970; 0 before the first.", backups.last_good.as_ref().map_or(0, |backup| backup.time));
-            text.single("mles_backup_failing", "1 while the daily backup has failed or is overdue (--backup).", u8::from(backups.problem.is_some()));
+            text.single("mles_backup_failing", "1 while the daily backup has failed, or is overdue, missing or temporary (--backup).", u8::from(backups.problem.is_some()));
         }
 
         text.single("mles_connections_total", "Connections accepted, including those refused afterwards.", self.accepted);

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use mles_sansio::{Ending, Event, Fault, Frame};
 
+use crate::goal::Goal;
 use crate::known::KnownFailures;
 use crate::ledger::Violation;
 use crate::plan::{MILLISECOND, Time};
@@ -220,6 +221,9 @@ impl Monitor {
             self.check_streams()?;
             self.check_debts()?;
         }
+        for channel in self.channels.values_mut() {
+            channel.answer_from = channel.entries.len();
+        }
         self.answer = Answer::default();
         Ok(())
     }
@@ -267,6 +271,9 @@ impl Monitor {
                 self.set_peers(peers.iter().map(|peer| peer.0 as usize).collect())
             }
             Event::DialFailed { .. } => self.end_attempt(),
+            Event::Shutdown if self.settings.known.goal == Goal::Interoperable => {
+                self.has_stopped = true
+            }
             Event::Shutdown => {
                 for conn in self.connections() {
                     self.must_close(conn, 1012, "a shutdown closes every connection (X1.8)");

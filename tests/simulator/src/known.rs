@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
+use crate::goal::Goal;
 use crate::machine::lock;
 use crate::trace::clauses;
 
@@ -11,13 +12,15 @@ use crate::trace::clauses;
 pub(crate) struct KnownFailures {
     /// Each is a letter, a group or a clause.
     pub(crate) entries: Vec<String>,
+    /// A clause that the goal does not need counts as known too.
+    pub(crate) goal: Goal,
     /// The violated properties that the entries have excused.
     pub(crate) excused: Mutex<BTreeSet<&'static str>>,
 }
 
 impl PartialEq for KnownFailures {
     fn eq(&self, other: &Self) -> bool {
-        self.entries == other.entries
+        self.entries == other.entries && self.goal == other.goal
     }
 }
 
@@ -32,7 +35,11 @@ fn excuses(entry: &str, property: &str) -> bool {
 }
 
 impl KnownFailures {
-    pub(crate) fn read(mut entries: Vec<String>, files: &[PathBuf]) -> Result<Self, String> {
+    pub(crate) fn read(
+        mut entries: Vec<String>,
+        files: &[PathBuf],
+        goal: Goal,
+    ) -> Result<Self, String> {
         for file in files {
             let text = std::fs::read_to_string(file)
                 .map_err(|error| format!("cannot read {}: {error}", file.display()))?;
@@ -57,13 +64,15 @@ impl KnownFailures {
         }
         Ok(Self {
             entries,
+            goal,
             ..Self::default()
         })
     }
 
     /// Returns whether the violation of a property is known, and records it if so.
     pub(crate) fn excuse(&self, property: &'static str) -> bool {
-        let is_known = self.entries.iter().any(|entry| excuses(entry, property));
+        let is_known =
+            !self.goal.needs(property) || self.entries.iter().any(|entry| excuses(entry, property));
         lock(&self.excused).extend(is_known.then_some(property));
         is_known
     }

@@ -29,6 +29,7 @@ use world::{Detail, Outcome};
 
 mod coverage;
 mod duties;
+mod goal;
 mod junit;
 mod known;
 mod ledger;
@@ -83,6 +84,12 @@ struct Options {
     /// Write the results as JUnit XML; implies --keep-going
     #[arg(long, value_name = "FILE", requires = "seeds", conflicts_with_all = ["seed", "scene"])]
     junit: Option<PathBuf>,
+    /// Demand of the port only what this verdict needs
+    #[arg(long, value_enum, default_value_t, requires = "node")]
+    goal: goal::Goal,
+    /// Print how often each fault and each rare state has occurred
+    #[arg(long, requires = "seeds")]
+    coverage: bool,
     /// A known failure of the port: a letter (U), a group (U1) or a clause (U1.6); repeatable
     #[arg(long, value_name = "WHICH", requires = "node")]
     except: Vec<String>,
@@ -159,8 +166,8 @@ fn main() -> ExitCode {
     }
     // An interrupted run must not leave the previous report.
     options.write_junit("");
-    let known =
-        KnownFailures::read(options.except.clone(), &options.except_file).unwrap_or_else(refuse);
+    let known = KnownFailures::read(options.except.clone(), &options.except_file, options.goal)
+        .unwrap_or_else(refuse);
     // A full disk is a limit on file sizes. With a handler for its signal, a write fails and the process continues.
     signal_hook::flag::register(
         signal_hook::consts::SIGXFSZ,
@@ -318,16 +325,22 @@ impl Simulator {
             }
         }
         let counts = || coverage.counts(self.port.is_some());
-        counts().for_each(|(name, count)| println!("{count:>8} runs with {name}"));
+        for (name, count) in counts().filter(|_| self.options.coverage) {
+            println!("{count:>8} runs with {name}");
+        }
         let mut is_blind = false;
         for (fault, kind, planted, share) in coverage.findings.shares() {
-            println!(
-                "{planted:>8} x {fault:?} planted for {kind:?}: the ledger finds {share:.1} %"
-            );
+            if self.options.coverage {
+                println!(
+                    "{planted:>8} x {fault:?} planted for {kind:?}: the ledger finds {share:.1} %"
+                );
+            }
             is_blind |= fault == Fault::Loss && planted >= MANY_PLANTED && share < LOSSES_FOUND;
         }
         if is_blind {
-            println!("The ledger finds less than {LOSSES_FOUND} % of some planted losses.");
+            println!(
+                "The ledger finds less than {LOSSES_FOUND} % of some planted losses: see --coverage."
+            );
         }
         println!(
             "{failures} of {runs} runs failed, at {:.0} runs a second.",
@@ -493,8 +506,12 @@ impl Simulator {
                 .iter()
                 .map(|entry| format!(" --except {entry}")),
         );
+        let goal = match port.known.goal {
+            goal::Goal::Interoperable => " --goal interoperable",
+            goal::Goal::Complete => "",
+        };
         format!(
-            "{program} --node '{}' --patience {}{known}",
+            "{program} --node '{}' --patience {}{known}{goal}",
             port.command.replace('\'', r"'\''"),
             self.options.patience
         )

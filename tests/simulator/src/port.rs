@@ -7,6 +7,7 @@ use mles_sansio::client::ServerFeatures;
 use mles_sansio::{ConnId, Event, Role, Source};
 use serde_json::{Value, json};
 
+use crate::goal::Goal;
 use crate::known::KnownFailures;
 use crate::ledger::Violation;
 use crate::plan::{MILLISECOND, Time};
@@ -19,7 +20,7 @@ mod program;
 pub(crate) const ANSWERS_IN_TIME: &str = "the port answers each line";
 pub(crate) const COMES_TO_REST: &str = "the port comes to rest";
 const KEEPS_RUNNING: &str = "the port keeps running";
-const PRINTS_ACTIONS: &str = "the port prints valid actions";
+pub(crate) const PRINTS_ACTIONS: &str = "the port prints valid actions";
 
 /// A port does not say when its next timer is due, so it learns the time at least this often.
 pub(crate) const TICK: Time = 500 * MILLISECOND;
@@ -71,6 +72,7 @@ impl PortSetup {
 /// The program of one server in one run.
 pub(crate) struct Port {
     program: Program,
+    goal: Goal,
     lines: usize,
     /// The time that the port has reached.
     pub(crate) time: Time,
@@ -82,6 +84,7 @@ impl Port {
     pub(crate) fn new(setup: &PortSetup) -> Self {
         Self {
             program: Program::start(&setup.command, setup.patience),
+            goal: setup.known.goal,
             lines: 0,
             time: 0,
             exchange: None,
@@ -112,6 +115,10 @@ impl Port {
     }
 
     pub(crate) fn handle(&mut self, event: &Event) -> Result<Vec<PortAction>, Violation> {
+        // Only the higher goal needs an orderly shutdown (X1.8).
+        if matches!(event, Event::Shutdown) && self.goal == Goal::Interoperable {
+            return Ok(Vec::new());
+        }
         lines::write_event(event).map_or(Ok(Vec::new()), |line| self.ask(line))
     }
 

@@ -43,6 +43,32 @@ class FreeNode(port.Node):  # type: ignore[misc]
         """A random delay can have either end of its range."""
         return super().at(self.random.choice([time, latest or time]), do)
 
+    def spread(self, wait: int) -> tuple[int, int]:
+        return wait // 2, wait * 2  # U1.3, G1.10
+
+    def window(self) -> tuple[int, int]:
+        least, most = super().window()
+        return least // 2, most * 2  # G1.1, G1.9
+
+    def want(self, channel: Any) -> None:
+        """Sometimes joins upstream before it numbers the newcomer's announcement (C1.1, C1.4)."""
+        super().want(channel)
+        link = self.upstream
+        if link and not link.controls and not self.was_set_since(link) and self.random.random() < 0.5:
+            asking = [name for name, lane in link.lanes.items() if lane.phase == "asking"]
+            if asking == [channel.name]:
+                self.serve(link, link.lanes[channel.name], channel)
+
+    def turn(self, link: Any) -> None:
+        """Restarts its backoff (U1.3), and sends the turn before it breaks a ring (G1.4, R1.3)."""
+        super().turn(link)
+        self.relapse = 0
+        path = [*self.upstream.path, self.upstream.uid]
+        if self.uid in path and link.controls == ["turn"] and not self.was_set_since(link):
+            link.controls.clear()
+            turn = {"uid": self.uid, "peer": True, "path": path[path.index(self.uid) + 1 :], "turn": True}
+            self.act("G1.4", send=link.name, frame=turn)
+
     def replay(self, channel: Any, kept: Any = ()) -> list[Any]:
         return list(channel.entries)  # J2.9
 

@@ -242,3 +242,24 @@ fn junit_tells_new_failures_from_known_ones() {
         .and(std::fs::remove_file(known))
         .unwrap();
 }
+
+#[test]
+#[ignore = "needs Python"]
+fn an_interoperable_port_needs_no_strict_event_but_all_of_the_network() {
+    let lenient = changed_model("node", "def on_shutdown", "def on_nothing");
+    check(&lenient, "--seeds 0..1 --keep-going", 1, &["1 of 1"]);
+    check(
+        &lenient,
+        "--seeds 0..2 --goal interoperable",
+        0,
+        &["0 of 2"],
+    );
+
+    let deaf = changed_model("links", "{origin: seq for", "{origin: seq + 1 for");
+    check(
+        &deaf,
+        "--seeds 0..3 --keep-going --goal interoperable",
+        1,
+        &["S1.3"],
+    );
+}

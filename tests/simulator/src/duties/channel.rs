@@ -68,6 +68,8 @@ pub(super) struct Channel {
     pub(super) dropped: BTreeMap<(Uid, u64), Duty>,
     /// The last `seq` that the node has assigned.
     pub(super) seq: u64,
+    /// The entries from this index on have arisen in the current answer.
+    pub(super) answer_from: usize,
     /// The entries before this index are from before the node may have forgotten the channel (M3.9).
     pub(super) fresh_from: usize,
     /// Whether the node has shown since then where its numbers continue (S2.3), and what it remembers.
@@ -181,6 +183,31 @@ impl Channel {
         true
     }
 
+    /// The first message that the node sends of its own shows where its numbers continue.
+    pub(super) fn learn_seq_of(&mut self, header: &Header, frame: &Frame) {
+        let is_it = |entry: &&Entry| {
+            entry.source != Source::Elsewhere
+                && entry.frame == *frame
+                && (entry.header.ts..=entry.ts_max).contains(&header.ts)
+        };
+        if let Some(entry) = self.entries[self.fresh_from..].iter().rfind(is_it) {
+            self.learn_seq(entry.header.seq, header.seq);
+        }
+    }
+
+    /// No clause says whether a node joins a channel before or after it numbers the entries of the
+    /// same answer. Such a `have` therefore gives only a lower bound for a number that is unknown.
+    fn learn_own_have(&mut self, shown: u64) -> bool {
+        let new = self.entries[self.answer_from..]
+            .iter()
+            .filter(|entry| entry.source != Source::Elsewhere);
+        let least = self.seq.saturating_sub(new.count() as u64);
+        let is_certain = self.has_shown_seq || least == self.seq;
+        let is_right = (least..self.seq).contains(&shown) || self.learn_seq(self.seq, shown);
+        self.has_shown_seq = is_certain;
+        is_right
+    }
+
     pub(super) fn learn_ts(&mut self, index: usize, shown: u64) -> Verdict {
         let entry = &mut self.entries[index];
         let is_own = entry.source != Source::Elsewhere;
@@ -221,7 +248,7 @@ impl Channel {
                 .filter(|_| self.has_shown_seq && !self.is_restored)
             {
                 require!(
-                    *seq == accepted,
+                    *seq == accepted || origin == own && *seq < accepted,
                     duty,
                     "{sent}, but it had to drop number {seq} of {origin}."
                 );
@@ -234,7 +261,7 @@ impl Channel {
             "`have` shows the node's own number, which continues even if it forgets the channel (C1.4, S2.3)"
         };
         require!(
-            self.learn_seq(self.seq, shown),
+            self.learn_own_have(shown),
             duty,
             "{sent}, but its own number is {}.",
             self.seq

@@ -13,13 +13,11 @@ const ROOT_IS_STABLE: Time = 240 * SECOND;
 const PAUSE_MAX: Time = 300 * SECOND;
 
 const DIALS: Duty = "a node without an upstream dials its peers for a link, one at a time and in order (U1.1, U1.2)";
-const WAITS: Duty =
-    "a node dials again after 250 ms, and this wait doubles up to 30 s (U1.2, U1.3)";
+const WAITS: Duty = "a node dials again after half to twice its nominal wait, which doubles from 250 ms up to 30 s (U1.2, U1.3)";
 const PROBES: Duty =
     "a node with an upstream probes its other peers, one at a time and in order (G1.1, O1.10)";
 const MERGES: Duty = "a node dials for a link if a probe shows another root (G1.2)";
-const PAUSES: Duty =
-    "the probes of a peer in the same tree pause for as long as the root is old (G1.10)";
+const PAUSES: Duty = "the probes of a peer in the same tree pause for half to twice as long as the root is old (G1.10)";
 
 /// The least and the greatest value that a correct node can have for a delay.
 #[derive(Clone, Copy)]
@@ -50,11 +48,11 @@ impl Delay {
         }
     }
 
-    /// When the delay ends, with a variation of 25 %.
+    /// When the delay ends, if it lasts from half to twice its nominal length.
     fn after(self, start: Span) -> Span {
         Span {
-            from: start.from + self.least * 3 / 4,
-            to: start.to + self.most * 5 / 4,
+            from: start.from + self.least / 2,
+            to: start.to + self.most * 2,
         }
     }
 }
@@ -113,11 +111,7 @@ impl Dialer {
 
     /// After a change for which no clause fixes the next dial, the node may keep or restart its schedule.
     pub(super) fn relax(&mut self, now: Span) {
-        let longest = self
-            .probe_delay
-            .most
-            .max(SECOND)
-            .max(self.pass_wait.most * 5 / 4);
+        let longest = 2 * self.probe_delay.most.max(SECOND).max(self.pass_wait.most);
         self.due = Span {
             from: now.from,
             to: self.due.to.max(now.to + longest),
@@ -154,15 +148,15 @@ impl Dialer {
 
     pub(super) fn change_root(&mut self, now: Span) {
         self.probe_delay = self.probe_delay.doubled(PROBE_DELAY_MAX);
-        if now.may_be_after(self.root_changed, ROOT_IS_STABLE) {
+        if now.may_be_after(self.root_changed, ROOT_IS_STABLE / 2) {
             self.probe_delay.least = SECOND;
         }
-        if now.from > self.root_changed.to + ROOT_IS_STABLE {
+        if now.from > self.root_changed.to + ROOT_IS_STABLE * 2 {
             self.probe_delay.most = SECOND;
         }
         self.relax(now);
         self.due = self.first_probe(now);
-        self.duty = "probes start 0.1 s to 1 s after a change of the root, twice as late after each further change (G1.1, G1.9)";
+        self.duty = "probes start 0.05 s to 2 s after a change of the root, twice as late after each further change (G1.1, G1.9)";
         if !std::mem::take(&mut self.pauses).is_empty() {
             self.duty = "a change of the root ends all pauses, and probes start after a delay that doubles (G1.1, G1.9, G1.10)";
         }
@@ -171,10 +165,11 @@ impl Dialer {
     }
 
     fn first_probe(&self, now: Span) -> Span {
-        Span {
-            from: now.from + self.probe_delay.least / 10,
-            to: now.to + self.probe_delay.most.max(SECOND),
-        }
+        let delay = Delay {
+            least: self.probe_delay.least / 10,
+            most: self.probe_delay.most.max(SECOND),
+        };
+        delay.after(now)
     }
 
     pub(super) fn lose_upstream(&mut self, link: &Link, now: Span) {
@@ -196,7 +191,16 @@ impl Dialer {
         };
     }
 
+    /// The node may count a turn of its upstream link as a loss, or restart the doubling (U1.3).
+    pub(super) fn turn_upstream(&mut self) {
+        self.loss_wait = self.loss_wait.doubled(WAIT_MAX).or(Delay::exactly(WAIT));
+    }
+
     pub(super) fn break_ring(&mut self, now: Span) {
+        // The node may have taken the path of the ring first, which is one more change of the root.
+        self.probe_delay = self
+            .probe_delay
+            .or(self.probe_delay.doubled(PROBE_DELAY_MAX));
         let probe = self.first_probe(now);
         self.due = Span {
             from: probe.from,
@@ -301,7 +305,7 @@ impl Monitor {
             .dialer
             .pauses
             .get(&peer)
-            .map_or(0, |end| end.to + WAIT_MAX * 5 / 4);
+            .map_or(0, |end| end.to + WAIT_MAX * 2);
         (!is_upstream).then_some(pause)
     }
 

@@ -10,6 +10,7 @@ use mles_sansio::{ConnId, Ending, Event, Frame, NodeId, Role, Seed, Source};
 use serde_json::{Value, json};
 
 use super::{Conn, Monitor, PEER_KEY, Settings, Verdict, blame};
+use crate::goal::Goal::{self, Complete, Interoperable};
 use crate::ledger::Violation;
 use crate::plan::{EPOCH, MILLISECOND, Time, seconds};
 use crate::port::{Port, PortAction, PortSetup, TICK};
@@ -30,31 +31,31 @@ const EVENTS_SHOWN: usize = 40;
 
 type Move = fn(&mut Run) -> Verdict;
 
-/// With their usual weights.
-const MOVES: [(Move, usize); 23] = [
-    (Run::pause_briefly, 16),
-    (Run::pause, 4),
-    (Run::rest, 1),
-    (Run::fall_silent, 2),
-    (Run::show_life, 3),
-    (Run::hang_up, 4),
-    (Run::set_clock, 1),
-    (Run::join_client, 10),
-    (Run::send_from_client, 10),
-    (Run::send_bad_header, 2),
-    (Run::disturb_client, 2),
-    (Run::change_peers, 1),
-    (Run::answer_dial, 12),
-    (Run::dial_in, 6),
-    (Run::send_path, 4),
-    (Run::send_turn, 3),
-    (Run::answer_turn, 5),
-    (Run::join_from_below, 8),
-    (Run::serve_from_above, 14),
-    (Run::relay_message, 16),
-    (Run::send_stray_frame, 3),
-    (Run::lose_upstream, 2),
-    (Run::exceed_limit, 1),
+/// With their usual weights, and the lowest goal that needs them.
+const MOVES: [(Move, usize, Goal); 23] = [
+    (Run::pause_briefly, 16, Interoperable),
+    (Run::pause, 4, Interoperable),
+    (Run::rest, 1, Interoperable),
+    (Run::fall_silent, 2, Interoperable),
+    (Run::show_life, 3, Interoperable),
+    (Run::hang_up, 4, Interoperable),
+    (Run::set_clock, 1, Complete),
+    (Run::join_client, 10, Interoperable),
+    (Run::send_from_client, 10, Interoperable),
+    (Run::send_bad_header, 2, Complete),
+    (Run::disturb_client, 2, Complete),
+    (Run::change_peers, 1, Interoperable),
+    (Run::answer_dial, 12, Interoperable),
+    (Run::dial_in, 6, Interoperable),
+    (Run::send_path, 4, Interoperable),
+    (Run::send_turn, 3, Interoperable),
+    (Run::answer_turn, 5, Interoperable),
+    (Run::join_from_below, 8, Interoperable),
+    (Run::serve_from_above, 14, Interoperable),
+    (Run::relay_message, 16, Interoperable),
+    (Run::send_stray_frame, 3, Complete),
+    (Run::lose_upstream, 2, Interoperable),
+    (Run::exceed_limit, 1, Complete),
 ];
 
 /// Each step is the seed of one move, so the shrinker can remove any step.
@@ -175,13 +176,15 @@ impl Run {
         self.record(false);
         // Each run favours some moves and omits others, so that rare sequences occur.
         let mut moves: Vec<Move> = vec![Self::pause_briefly];
-        for (action, weight) in MOVES {
+        for (action, weight, goal) in MOVES {
             let factor = if weight < 5 {
                 self.pick(&[0, 1, 1, 3])
             } else {
                 self.pick(&[1, 1, 3])
             };
-            moves.extend(std::iter::repeat_n(action, weight * factor));
+            if self.is_strict() || goal == Interoperable {
+                moves.extend(std::iter::repeat_n(action, weight * factor));
+            }
         }
         // G1.11 applies to a node without peers.
         if self.seed % 16 != 3 {
@@ -199,6 +202,17 @@ impl Run {
             self.form_late_ring()?;
         }
         self.handle(Event::Shutdown)
+    }
+
+    /// Whether the neighbours may break the protocol.
+    fn is_strict(&self) -> bool {
+        self.setup.known.goal == Complete
+    }
+
+    /// Some runs have numbers near the limits of 32-bit integers, or of a double.
+    fn large_number(&self) -> Option<u64> {
+        let limits = [1 << 31, 1 << 32, (1 << 53) - 4 * STEPS as u64];
+        (self.seed % 4 == 3).then_some(limits[(self.seed % 3) as usize] - 2)
     }
 
     fn choose<T>(&mut self, mut values: Vec<T>) -> Option<T> {
@@ -321,6 +335,8 @@ impl Run {
             ),
             6 | 7 => Frame::binary(text),
             8 => Frame::binary([text.as_bytes(), b"\xff\0"].concat()),
+            // C strings, UTF-16 and line readers each have trouble with one of these.
+            9 => Frame::text(format!("{text}\0\u{1f321}\u{2028}\u{feff}\r\n")),
             _ => Frame::text(text),
         }
     }

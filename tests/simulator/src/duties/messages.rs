@@ -212,6 +212,9 @@ impl Monitor {
             quote(frame)
         );
         let fails = |duty| Violation::new(duty, format!("{sent}."));
+        if *origin == self.settings.uid {
+            self.channel(name).learn_seq_of(header, frame);
+        }
         let link = &self.links[&conn];
         let join = link.joins.get(name).filter(|join| !matches!(join.phase, Phase::Refused | Phase::Lapsed))
             .ok_or_else(|| fails("a link carries no channel that is left, refused or not yet joined (C1.7, C1.8, G1.8)"))?;

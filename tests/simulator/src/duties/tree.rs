@@ -152,6 +152,7 @@ impl Monitor {
     pub(super) fn set_upstream(&mut self, conn: Conn, path: &[Uid]) {
         let now = self.now;
         if let Some(former) = self.upstream() {
+            self.dialer.turn_upstream();
             self.drop_joins(former);
             let link = self.link(former);
             link.end = End::Turning;
@@ -178,6 +179,8 @@ impl Monitor {
         if let Some(own) = path.iter().rposition(|node| *node == self.settings.uid) {
             path.drain(..=own);
             if path.iter().all(|node| *node < self.settings.uid) {
+                // The node may pass on its turn, or this path, before it breaks the ring.
+                self.answer.paths.push(path);
                 self.must_close(conn, 4010, BREAKS_RING);
                 return self.dialer.break_ring(self.now);
             }

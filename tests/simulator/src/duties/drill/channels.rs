@@ -16,8 +16,7 @@ impl Run {
     /// A version vector that is behind the port's, equal to it, or ahead of it.
     fn pick_have(&mut self, name: &str) -> Vector {
         let channel = self.monitor.channels.get(name).cloned().unwrap_or_default();
-        let own = channel
-            .has_shown_seq
+        let own = (channel.has_shown_seq && self.is_strict())
             .then(|| (self.monitor.settings.uid.clone(), channel.seq));
         let mut have = Vector::new();
         for (origin, seq) in channel
@@ -128,7 +127,8 @@ impl Run {
             .history
             .iter()
             .all(|index| channel.entries[*index].ts_max == channel.entries[*index].header.ts);
-        let is_own = channel.has_shown_seq && has_known_dates && self.one_in(12);
+        let is_own =
+            self.is_strict() && channel.has_shown_seq && has_known_dates && self.one_in(12);
         let origin = if is_own {
             self.monitor.settings.uid.clone()
         } else {
@@ -143,7 +143,9 @@ impl Run {
         let highest = if is_own {
             channel.seq
         } else {
-            former.last().map_or(0, |entry| entry.header.seq)
+            former
+                .last()
+                .map_or(self.large_number().unwrap_or(0), |entry| entry.header.seq)
         };
         let clock = self.monitor.clock();
         let latest = channel
@@ -152,7 +154,7 @@ impl Run {
             .map(|entry| entry.ts_max)
             .max()
             .unwrap_or(clock);
-        let ts = match self.rng.u8(..40) {
+        let ts = match self.rng.u8(if self.is_strict() { 0 } else { 3 }..40) {
             0 if joined.is_some() => clock + 3 * HOUR,
             1 | 2 => clock + HOUR + 100 * SECOND,
             _ if !has_known_dates => latest + 1,

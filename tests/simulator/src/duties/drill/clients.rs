@@ -53,7 +53,7 @@ impl Run {
             }
         }
         match self.rng.u8(..30) {
-            0 => return Ok(()), // H3.1
+            0 if self.is_strict() => return Ok(()), // H3.1
             1 => header["peer"] = json!(false),
             2 => return self.send(conn, padded(&header, 4096)),
             _ => {}

@@ -75,14 +75,16 @@ impl Run {
     fn handshake(&mut self, uid: &Uid, path: &[Uid], nonces: Nonces) -> Value {
         let channel = self.pick(&["mles", "mles", "hall"]);
         let skew = self.pick(&[0, 0, 0, 590, -590]) * SECOND as i64;
+        let large = self
+            .large_number()
+            .map_or(USUAL_MAX as u64, |number| number + 2);
         json!({
-            "uid": uid,
-            "channel": channel,
+            "uid": uid, "channel": channel,
             "auth": format!("{:016x}", link_hash(uid, channel, nonces)),
             "peer": true,
             "path": path,
             "ts": self.monitor.clock().saturating_add_signed(skew),
-            "max": self.pick(&[USUAL_MAX, USUAL_MAX, SMALL_MAX]),
+            "max": self.pick(&[USUAL_MAX as u64, large, SMALL_MAX as u64]),
         })
     }
 
@@ -96,6 +98,7 @@ impl Run {
         let path = self.pick_path(&uid);
         let mut handshake = self.handshake(&uid, &path, nonces);
         match self.rng.u8(..30) {
+            1.. if !self.is_strict() => {}
             0 => handshake["auth"] = json!("0123456789abcdef"),
             1 => {
                 _ = handshake
@@ -196,13 +199,13 @@ impl Run {
 
     pub(super) fn dial_in(&mut self) -> Verdict {
         let nonces = self.nonces();
-        let role = if self.one_in(30) {
+        let role = if self.one_in(30) && self.is_strict() {
             Role::Accepted
         } else {
             Role::Peer(nonces)
         };
         let conn = self.open(role)?;
-        if self.one_in(20) {
+        if self.one_in(20) && self.is_strict() {
             return Ok(()); // O1.8
         }
         let uid = self.pick_node();
@@ -342,7 +345,15 @@ impl Run {
             }
             8 if self.monitor.max <= USUAL_MAX as u64 => {
                 self.send_header(conn, &header(0, self.monitor.clock()))?;
-                self.send(conn, Frame::text("x".repeat(self.monitor.max as usize + 1)))
+                let sent = self.send(conn, Frame::text("x".repeat(self.monitor.max as usize + 1)));
+                // A port that passes this payload on exceeds the limit on an answer.
+                sent.map_err(|mut violation| {
+                    if violation.property == crate::port::PRINTS_ACTIONS {
+                        violation.property =
+                            "a payload above the node's own `max` closes the link with 4012 (F1.5)";
+                    }
+                    violation
+                })
             }
             _ => Ok(()),
         }

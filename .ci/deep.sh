@@ -70,6 +70,7 @@ simulator() {
     local first=$(($(date +%s) * 1000))
     cargo run --profile simulator --locked --package mles-simulator -- --seeds "$first..$((first + 10000))"
     cargo run --profile simulator --locked --package mles-simulator -- --seeds 0..1000 --node 'python3 spec/vectors/port.py'
+    target/simulator/mles-simulator --seeds 0..200 --node 'cd spec/vectors && python3 ../../tests/simulator/tests/free_port.py'
     # The oracle lets our own core take the drills.
     cargo build --profile simulator --locked --package mles-oracle
     cargo run --profile simulator --locked --package mles-simulator -- --seeds 0..200 --node target/simulator/mles-oracle
@@ -94,6 +95,12 @@ slow_tests() {
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
         --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills --skip long:: \
         --skip client::cut_and_crash --skip client::kill_and_crash
+}
+
+# The whole conformance tester, three times against one server: plainly, through a slow proxy, and on busy cores.
+repeated_verdicts() {
+    tests/conformance/repeat.py
+    tests --test judge -- --ignored delays_near_the_bounds_pass
 }
 
 # The conformance tester, which `build_tests` has built, against the example server.

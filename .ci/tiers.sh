@@ -23,7 +23,7 @@ python_lints() {
     $venv/bin/mypy --strict tests/faults.py packaging/cargo/lock.py packaging/licences.py
     $venv/bin/mypy --strict tests/released/api tests/released/libraries
     $venv/bin/mypy --strict spec/examples/first.py spec/vectors/folding.py
-    $venv/bin/mypy --strict tests/manual
+    $venv/bin/mypy --strict tests/manual tests/conformance/repeat.py
     $venv/bin/mypy --strict tests/memory
     $venv/bin/mypy --strict tests/bench/backup.py
     $venv/bin/mypy --strict mles-sansio/doc/clauses.py

@@ -80,7 +80,57 @@ impl DialerTest {
             let url = self.process.listen(self.who(which), 0)?;
             self.urls.push(url);
         }
-        let address = free_address().map_err(broken("no address for it"))?;
+        self.launch(free_address().map_err(broken("no address for it"))?)
+    }
+
+    /// Kills the server, and starts it with the same variables. If the server outlives its command,
+    /// as a container does, the second one gets another address.
+    pub(crate) fn restart(&mut self, test: &ServerTest) -> Judged<ServerTest> {
+        self.process.kill();
+        let mut address = test.target().addresses[0];
+        let deadline = Instant::now() + self.patience();
+        while TcpStream::connect_timeout(&address, self.patience()).is_ok() {
+            if Instant::now() > deadline {
+                address = free_address().map_err(broken("no address for it"))?;
+            }
+            thread::sleep(Duration::from_millis(20));
+        }
+        self.launch(address)
+    }
+
+    /// Bridges are optional. A server lacks them if it runs, but never dials a bridge for a member.
+    pub(crate) fn unless_it_lacks_bridges(self, result: Judged) -> Judged {
+        let has_bridge = self.urls.len() > self.uids.len();
+        let Self { process, case, .. } = self;
+        let program = process.program.clone();
+        drop(process);
+
+        // `None` if the trial has failed for another reason.
+        let try_bridge = || {
+            let mut trial = Self::new(program.clone(), &case);
+            let Ok(test) = trial.start(0, 1) else {
+                let refuses_bridge = trial.process.has_exited()
+                    && Self::new(program.clone(), &case).start(0, 0).is_ok();
+                return refuses_bridge.then_some(true);
+            };
+            let _member = test.join("alice").ok()?;
+            Some(trial.process.accept(2 * trial.patience()).ok()?.is_none())
+        };
+        let lacks_bridges = || {
+            let known = &program.lacks_bridges;
+            let lacks = known.get().copied().or_else(try_bridge);
+            lacks.is_some_and(|lacks| *known.get_or_init(|| lacks))
+        };
+        if has_bridge && result.is_err() && lacks_bridges() {
+            return Err(Stop::Skip(
+                "the server does not have bridges: it does not dial MLES_BRIDGE".into(),
+            ));
+        }
+        result
+    }
+
+    fn launch(&mut self, address: SocketAddr) -> Judged<ServerTest> {
+        let peers = self.uids.len();
         let mut listed = &self.urls[..peers];
         if self.has_peers_file {
             let file = self.process.peers_file();

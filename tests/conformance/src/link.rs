@@ -9,6 +9,7 @@ pub use mles_cases::links::Kind;
 use crate::case::holds;
 use crate::server_test::{random_digits, skip_if};
 use crate::session::{Event, Message, Session, listed};
+use crate::transcript::Way;
 use crate::wire::{Close, Frame};
 use crate::{Judged, Stop, hash};
 use serde_json::{Value, json};
@@ -50,6 +51,8 @@ pub struct Link {
     pub served: usize,
     /// See [`Self::served`].
     pub left: usize,
+    /// The number of frames about other channels.
+    foreign_frames: usize,
     /// The header whose payload is to come.
     header: Option<(Value, String)>,
     /// The number and time of the latest message that was sent.
@@ -77,6 +80,7 @@ impl Link {
             mine: vec![channel.to_owned()],
             minds_all: false,
             served: 0,
+            foreign_frames: 0,
             left: 0,
             header: None,
             latest: (0, 0),
@@ -277,6 +281,9 @@ impl Link {
                 text,
                 payload: Some(message),
             };
+            if !self.is_minded(&heard) {
+                self.hide(Way::Came, 2);
+            }
             return Ok((!passed && self.is_minded(&heard)).then_some(heard));
         }
         let head: Value = serde_json::from_slice(&message.payload).unwrap_or_default();
@@ -305,14 +312,26 @@ impl Link {
         if self.is_minded(&heard) {
             return Ok(Some(heard));
         }
+        self.hide(Way::Came, 1);
         if kind == Kind::Join && self.is_upper && !self.owes_payload {
             // As one who has all that the server has.
             self.serve(heard.channel(), &heard.head["have"])?;
+            self.hide(Way::Sent, 1);
             self.served += 1;
         } else if kind == Kind::Leave {
             self.left += 1;
         }
         Ok(None)
+    }
+
+    /// The first frames about other channels stay, because they can show a misspelled name.
+    fn hide(&mut self, way: Way, frames: usize) {
+        const SHOWN: usize = 6;
+        self.foreign_frames += frames;
+        if self.foreign_frames > SHOWN {
+            let connection = self.session.connection();
+            connection.transcript.hide(&connection.who, way, frames);
+        }
     }
 
     /// Whether a frame is something to the case.

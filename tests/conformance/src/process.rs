@@ -79,6 +79,14 @@ impl Process {
         }
     }
 
+    /// Kills the shell, and what it has started.
+    pub(crate) fn kill(&mut self) {
+        if let Some(mut child) = self.child.take() {
+            let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+            let _ = child.wait();
+        }
+    }
+
     pub(crate) fn has_exited(&mut self) -> bool {
         matches!(self.child.as_mut().map(Child::try_wait), Some(Ok(Some(_))))
     }
@@ -206,11 +214,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        if let Some(child) = &mut self.child {
-            // The shell, and what it has started.
-            let _ = kill_process_group(Pid::from_child(child), Signal::KILL);
-            let _ = child.wait();
-        }
+        self.kill();
         let _ = std::fs::remove_file(&self.ca);
         let _ = std::fs::remove_file(self.keys_file());
         let _ = std::fs::remove_file(self.peers_file());

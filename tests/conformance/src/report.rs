@@ -39,6 +39,8 @@ pub struct Report {
     is_original_incomplete: bool,
     /// Whether the subject is a running server without a key.
     is_key_untested: bool,
+    /// Whether the subject is a running server without TLS.
+    is_tls_untested: bool,
 }
 
 /// Why `--first` has not tried a case.
@@ -101,6 +103,15 @@ impl Section<'_> {
 }
 
 impl Verdict {
+    /// What it means for the goals if this case has not passed.
+    fn effect(&self) -> &'static str {
+        match (self.case.level(), Goal::of(&self.case)) {
+            (Level::Must, Goal::Interoperable) => "blocks interoperable and complete",
+            (Level::Must, Goal::Complete) => "blocks only complete",
+            (Level::Should | Level::May, _) => "blocks no verdict",
+        }
+    }
+
     /// What it says in a word.
     #[must_use]
     pub fn status(&self) -> Status {
@@ -153,6 +164,7 @@ impl Report {
             left_out: left_out.iter().map(Goal::of).min(),
             is_original_incomplete: left_out.iter().any(cases::original::includes),
             is_key_untested: matches!(subject, Subject::Server(target) if target.key.is_none()),
+            is_tls_untested: matches!(subject, Subject::Server(target) if target.is_plain()),
             subject: subject.name().to_owned(),
             verdicts,
             took,

@@ -156,6 +156,16 @@ const FEW: u64 = 8;
 /// Behind how long a case takes, that is skipped for it.
 pub(crate) const TOO_LONG: &str = ", and --slow was not given";
 
+const ABOUT_TLS: [&str; 7] = [
+    "T1.1",
+    "T1.2",
+    "T1.3",
+    "T1.4",
+    "X1.13",
+    "X1.14",
+    "L2.7/key-update",
+];
+
 fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     let lasts = (case.lasts)(subject.limits());
     if how.longest.is_some_and(|longest| lasts > longest) {
@@ -168,6 +178,10 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     };
     if case.needs_peers() && !takes_peers {
         return Some(NO_PEERS.to_owned());
+    }
+    let is_plain = matches!(subject, Subject::Server(target) if target.is_plain());
+    if is_plain && ABOUT_TLS.iter().any(|which| case.is_named_by(which)) {
+        return Some("the case is about TLS, and the URL begins with ws://".to_owned());
     }
     let (limits, sessions) = (subject.limits(), case.connections as u64);
     let is_usual = case.isolation <= Isolation::Alone;
@@ -218,7 +232,8 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
         (Subject::Dialer(program), Procedure::Dialer(procedure)) => {
             let mut dialer = DialerTest::new(program.clone(), case);
             let result = caught(|| procedure(&mut dialer));
-            (result, dialer.transcript().clone())
+            let transcript = dialer.transcript().clone();
+            (dialer.unless_it_lacks_bridges(result), transcript)
         }
         _ => {
             let why = "it is about another kind of subject";

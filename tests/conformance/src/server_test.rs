@@ -139,7 +139,10 @@ impl ServerTest {
         self.secured(self.tcp(who)?)
     }
 
-    fn secured(&self, connection: Connection) -> Judged<Connection> {
+    pub(crate) fn secured(&self, connection: Connection) -> Judged<Connection> {
+        if self.target.is_plain() {
+            return Ok(connection);
+        }
         let shaken = self.shake(connection, self.target.tls.clone())?;
         shaken.map_err(|end| Stop::Inconclusive(format!("TLS: {end}")))
     }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::{Case, Limits, Target};
@@ -57,6 +57,7 @@ pub struct Program {
     pub port: u16,
     /// Gives the address that the client is sent to instead of the tester's: something in between.
     pub via: Option<Via>,
+    pub(crate) lacks_bridges: OnceLock<bool>,
 }
 
 /// Gives an address at which there is something between a client and this address.
@@ -78,6 +79,7 @@ impl Program {
             limits: Limits::default(),
             port: 0,
             via: None,
+            lacks_bridges: OnceLock::new(),
         }
     }
 }

@@ -56,7 +56,12 @@ impl Target {
     /// # Errors
     /// The URL cannot be understood, its name leads nowhere, or the certificates to be believed cannot be read.
     pub fn new(url: &str, trust: Trust) -> Result<Self, String> {
-        let address = Address::parse_typed(url)?;
+        let plain = url.strip_prefix("ws://");
+        let mut address =
+            Address::parse_typed(&plain.map_or(url.to_owned(), |rest| format!("wss://{rest}")))?;
+        if plain.is_some() && address.uri.port().is_none() {
+            address.port = 80;
+        }
         let (host, authority) = (&*address.host, address.uri.authority());
         let addresses: Vec<_> = (host, address.port)
             .to_socket_addrs()
@@ -84,6 +89,11 @@ impl Target {
     pub(crate) fn throttle(&self) -> Option<&Arc<Throttle>> {
         let rate = self.limits.send_rate.filter(|rate| rate.is_limited())?;
         Some(self.throttle.get_or_init(|| Throttle::new(rate).into()))
+    }
+
+    /// Whether the URL begins with `ws://`. The cases about TLS are then skipped.
+    pub(crate) fn is_plain(&self) -> bool {
+        self.url.starts_with("ws://")
     }
 
     /// Whether it is on this machine, whose connections a server does not limit for coming from one source (X1.12).
@@ -163,11 +173,7 @@ mod tests {
         assert_eq!(at.addresses[0].port(), 443);
         let at = target("WSS://localhost:8077").expect("right");
         assert_eq!((&*at.host, &*at.path), ("localhost:8077", "/"));
-        for wrong in [
-            "ws://127.0.0.1:1",
-            "ftp://127.0.0.1:1",
-            "wss://127.0.0.1:port",
-        ] {
+        for wrong in ["ftp://127.0.0.1:1", "wss://127.0.0.1:port"] {
             assert!(target(wrong).is_err(), "{wrong}");
         }
     }

@@ -81,6 +81,32 @@ impl Transcript {
         lines.push(line);
     }
 
+    /// Removes the latest data frames of a connection, which say nothing about the case.
+    pub(crate) fn hide(&self, who: &str, way: Way, count: usize) {
+        const HIDDEN: &str = "further frames about other channels are not shown";
+        let mut lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_data = |line: &Line| {
+            line.who == who
+                && line.way == way
+                && ["text ", "binary "]
+                    .iter()
+                    .any(|kind| line.what.starts_with(kind))
+        };
+        for _ in 0..count {
+            if let Some(index) = lines.iter().rposition(is_data) {
+                lines.remove(index);
+            }
+        }
+        if !lines.iter().any(|line| line.what == HIDDEN) {
+            drop(lines);
+            self.add(who, Way::Note, HIDDEN);
+        }
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+
     pub(crate) fn lines(&self) -> Vec<Line> {
         let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         lines.clone()

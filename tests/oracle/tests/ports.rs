@@ -171,7 +171,7 @@ fn a_port_without_valid_answers_is_reported() {
     let (status, report) = compare(r"echo []; printf 'broken\033[2J' >&2", "");
     assert_eq!(status, 1);
     for part in [
-        "no valid answer at line 2",
+        "That happened at line 2",
         "The port ended its output without an answer",
         r"broken\u{1b}[2J",
     ] {

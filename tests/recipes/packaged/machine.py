@@ -40,10 +40,10 @@ def replace(text: str, old: str, new: str) -> str:
     return text.replace(old, new)
 
 
-def shell(script: str) -> str:
+def shell(script: str, timeout: float = PATIENCE) -> str:
     """Returns the standard output. Every command must succeed."""
     command = ["bash", "-eo", "pipefail", "-c", script]
-    done = subprocess.run(command, input="", capture_output=True, text=True, timeout=PATIENCE, check=False)
+    done = subprocess.run(command, input="", capture_output=True, text=True, timeout=timeout, check=False)
     assert done.returncode == 0, f"status {done.returncode} from:\n{script}\n{done.stdout}{done.stderr}"
     return done.stdout
 

@@ -40,6 +40,10 @@ type Conn = usize;
 type Uid = String;
 /// A sentence that ends with its clauses in parentheses.
 type Duty = &'static str;
+
+/// The goal *interoperable* needs the pings of these clauses, but not their time limits.
+pub(crate) const CLOSE_SILENT_CONNECTIONS: [Duty; 2] =
+    [sessions::CLOSES_SILENT, tree::CLOSES_SILENT];
 type Verdict = Result<(), Violation>;
 
 /// The time that an answer covers. A port does not say when within it a timer has fired.

@@ -1,5 +1,6 @@
 //! Which verdict a port aims at.
 
+use crate::duties::CLOSE_SILENT_CONNECTIONS;
 use crate::trace::clauses;
 
 /// The conformance tester generates this table from its cases.
@@ -7,7 +8,7 @@ const GOALS: &str = include_str!("../../../spec/goals.md");
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Goal {
-    /// What matters in ordinary use: neighbours send only valid frames, and no clock jumps
+    /// What matters in ordinary use: neighbours send only well-formed frames, and no clock jumps
     Interoperable,
     /// Every clause, including exact limits and the refusal of invalid input
     #[default]
@@ -17,7 +18,8 @@ pub(crate) enum Goal {
 impl Goal {
     pub(crate) fn needs(self, property: &str) -> bool {
         let mut named = clauses::named_in(property).peekable();
-        self == Self::Complete || named.peek().is_none() || !named.all(is_only_for_complete)
+        let is_strict = named.peek().is_some() && named.all(is_only_for_complete);
+        self == Self::Complete || !is_strict && !CLOSE_SILENT_CONNECTIONS.contains(&property)
     }
 }
 

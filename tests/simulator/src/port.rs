@@ -17,6 +17,8 @@ use program::Program;
 mod lines;
 mod program;
 
+pub(crate) const TOO_LONG: &str = "The answer is longer than 4 MiB.";
+
 pub(crate) const ANSWERS_IN_TIME: &str = "the port answers each line";
 pub(crate) const COMES_TO_REST: &str = "the port comes to rest";
 const KEEPS_RUNNING: &str = "the port keeps running";

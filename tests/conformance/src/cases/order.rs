@@ -210,13 +210,13 @@ pub const STEPS: &[Step] = &[
         title: "Dial one peer",
         cases: "U1.1/dials O1.1/dialer-is-a-client O1.1/dialer-nonce O1.1/dialer-gets-no-nonce O1.2/dialer-handshake \
                 O1.4/dialer-proves O1.3/dialer-is-the-lower-end O1.2/dialer-waits S1.2/dialer-both-ways W1.1/only-dialing \
-                O1.12",
+                O1.12 U1.2/closed-port O1.2/new-uid-after-a-restart",
     },
     Step {
         name: "network",
         goal: Interoperable,
         title: "Handle several peers, turns, rings and merging",
-        cases: "G1.5/answers U1.1 U1.2 U1.4 U1.5 C W E3.1/during-the-wait R G",
+        cases: "G1.5/answers U1.1 U1.2 U1.4 U1.5 O1.8/mute-port O1.8/mute-after-tls C W E3.1/during-the-wait R G",
     },
     Step {
         name: "bridges",

@@ -26,11 +26,16 @@ impl Report {
         let mut verdicts: Vec<_> = verdicts
             .filter(|verdict| verdict.status() == status && !self.known.excuses(verdict))
             .collect();
-        verdicts
-            .sort_by_cached_key(|verdict| (Goal::of(&verdict.case), order::place(&verdict.case)));
+        verdicts.sort_by_cached_key(|verdict| {
+            (
+                verdict.case.level(),
+                Goal::of(&verdict.case),
+                order::place(&verdict.case),
+            )
+        });
         let mut causes: Vec<(String, Cause<'_>)> = Vec::new();
         for verdict in verdicts {
-            let symptom = symptom(verdict);
+            let symptom = symptom(verdict) + verdict.effect();
             match causes.iter_mut().find(|(of, _)| *of == symptom) {
                 Some((_, cause)) => cause.others.push(verdict),
                 None => causes.push((symptom, Cause::alone(verdict))),

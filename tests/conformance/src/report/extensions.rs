@@ -4,7 +4,8 @@ use super::{Report, Status};
 use crate::Stop;
 
 /// The extensions, by the names of their pages in `spec/`.
-const EXTENSIONS: [&str; 10] = [
+const EXTENSIONS: [&str; 11] = [
+    "bridges",
     "entries",
     "access",
     "http",

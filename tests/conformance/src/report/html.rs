@@ -7,6 +7,9 @@ use crate::case::{Stop, Verdict};
 use crate::cases::order::Goal;
 use crate::clause::Level;
 
+/// How much of its transcript a case shows that has not failed.
+const PASSED_LINES: usize = 4;
+
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
@@ -124,7 +127,10 @@ fn causes(page: &mut String, report: &Report) {
             0 => String::new(),
             count => format!(" <i>and {count} more in the same way</i>"),
         };
-        format!("<li><a href=\"#{name}\">{name}</a> {title}{more}\n")
+        format!(
+            "<li><a href=\"#{name}\">{name}</a> {title} <b>({})</b>{more}\n",
+            cause.first.effect()
+        )
     };
     let (first, rest) = causes.split_at(FIRST.min(causes.len()));
     let [first, more] = [first, rest].map(|causes| String::from_iter(causes.iter().map(item)));
@@ -240,7 +246,16 @@ fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>
     }
     if !verdict.transcript.is_empty() {
         page.push_str("<pre>");
-        for line in &verdict.transcript {
+        let shown = if status > Status::Pass {
+            usize::MAX
+        } else {
+            PASSED_LINES
+        };
+        let hidden = verdict.transcript.len().saturating_sub(shown);
+        if hidden > 0 {
+            *page += &format!("… {hidden} earlier lines, which --verbose shows\n");
+        }
+        for line in &verdict.transcript[hidden..] {
             *page += &format!("{}\n", escape(&line.to_string()));
         }
         page.push_str("</pre>\n");

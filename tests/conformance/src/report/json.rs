@@ -44,6 +44,7 @@ pub fn value(report: &Report) -> Value {
         "interoperable": report.reached(Goal::Interoperable).word(),
         "complete": report.reached(Goal::Complete).word(),
         "extensions": Value::from_iter(report.extensions()),
+        "not_tested": report.untested_parts(),
         "known_but_passed": report.known.passing(&report.verdicts),
         "summary": {
             "MUST": counts(Level::Must), "SHOULD": counts(Level::Should), "MAY": counts(Level::May),

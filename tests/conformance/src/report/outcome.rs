@@ -1,10 +1,14 @@
 //! The outcome of a whole run: which goals are reached, and the exit status.
 
-use super::{Report, Status, count, counted};
+use std::collections::BTreeSet;
+
+use super::{Report, Status, counted};
 use crate::Verdict;
 use crate::cases::order::Goal;
+use crate::cases::order::{self, STEPS};
 use crate::cases::original;
 use crate::clause::Level;
+use crate::{Case, cases};
 
 impl Report {
     /// The verdicts that decide on a goal.
@@ -52,6 +56,35 @@ impl Report {
         }
     }
 
+    /// TLS, and the steps of a server of which this run has tried no case.
+    pub(super) fn untested_parts(&self) -> Vec<&'static str> {
+        if self
+            .verdicts
+            .iter()
+            .any(|verdict| verdict.case.is_about_clients())
+        {
+            return Vec::new();
+        }
+        let step = |case: &Case| Some(order::place(case)?.0);
+        let mut steps = BTreeSet::from_iter(
+            cases::all()
+                .iter()
+                .filter(|case| !case.is_about_clients())
+                .filter_map(step),
+        );
+        let tried = self
+            .verdicts
+            .iter()
+            .filter(|verdict| verdict.status() != Status::Skip);
+        for index in tried.filter_map(|verdict| step(&verdict.case)) {
+            steps.remove(&index);
+        }
+        let tls = self.is_tls_untested.then_some("TLS");
+        tls.into_iter()
+            .chain(steps.iter().map(|index| STEPS[*index].name))
+            .collect()
+    }
+
     /// The outcome for a person: lines about known failures, then one for each goal.
     pub(super) fn outcome(&self) -> Vec<(Status, String)> {
         let extensions = self.extensions_line();
@@ -82,11 +115,27 @@ impl Report {
                 (as mles has with --memory), declare it, as in --set history-bytes=32MiB";
             lines.push((Status::Skip, advice.to_owned()));
         }
+        let untested = self.untested_parts();
+        if !untested.is_empty() && self.reached(Goal::Interoperable) == Status::Pass {
+            lines.push((
+                Status::Skip,
+                format!("not tested in this run: {}", untested.join(", ")),
+            ));
+        }
         // A server that dials has no case of this verdict.
         if self.originals().next().is_some() {
             let meaning = "it does what the published description of Mles v2 requires";
             let status = self.reached_original();
-            lines.push(line("original", meaning, status, self.originals()));
+            lines.push(line(
+                if self.is_tls_untested && status == Status::Pass {
+                    "original without TLS"
+                } else {
+                    "original"
+                },
+                meaning,
+                status,
+                self.originals(),
+            ));
         }
         for goal in Goal::ALL {
             let meaning = match goal {
@@ -94,10 +143,13 @@ impl Report {
                 Goal::Complete => "every tested MUST rule passed",
             };
             let status = self.reached(goal);
-            let word = match status == Status::Pass && self.is_key_untested {
-                true => format!("{} without a key", goal.word()),
-                false => goal.word().to_owned(),
+            let without = match (status, self.is_tls_untested, self.is_key_untested) {
+                (Status::Pass, true, true) => " without TLS and a key",
+                (Status::Pass, true, false) => " without TLS",
+                (Status::Pass, false, true) => " without a key",
+                _ => "",
             };
+            let word = format!("{}{without}", goal.word());
             lines.push(line(&word, meaning, status, self.musts(goal)));
         }
         if self.is_key_untested && self.reached(Goal::Interoperable) == Status::Pass {
@@ -116,11 +168,23 @@ fn line<'a>(
     status: Status,
     cases: impl Iterator<Item = &'a Verdict>,
 ) -> (Status, String) {
-    let cases = counted(count(cases, status), "case");
+    const NAMED_MAX: usize = 10;
+    let mut names = Vec::from_iter(
+        cases
+            .filter(|verdict| verdict.status() == status)
+            .map(|verdict| &*verdict.case.name),
+    );
+    let cases = counted(names.len(), "case");
+    if names.len() > NAMED_MAX {
+        names.splice(NAMED_MAX.., ["and more, which --verbose lists"]);
+    }
+    let names = names.join(", ");
     let text = match status {
         Status::Pass => format!("{word}: {meaning}"),
-        Status::Fail => format!("not {word}: a MUST is not kept in {cases}"),
-        Status::Inconclusive => format!("unclear whether {word}: {cases} could not be judged"),
+        Status::Fail => format!("not {word}: a MUST is not kept in {cases}: {names}"),
+        Status::Inconclusive => {
+            format!("unclear whether {word}: {cases} could not be judged: {names}")
+        }
         Status::Skip => format!("not judged whether {word}: cases were left out"),
     };
     (status, text)

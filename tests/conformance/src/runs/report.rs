@@ -33,7 +33,7 @@ impl Difference {
             match &self.mismatch {
                 Mismatch::Actions { .. } => format!("The port differs from the reference {place}."),
                 Mismatch::Failure { problem, .. } => {
-                    format!("There is no valid answer {place}. The port {problem}")
+                    format!("The port {problem}\nThat happened {place}.")
                 }
             },
             section(

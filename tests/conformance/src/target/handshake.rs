@@ -21,6 +21,9 @@ impl Target {
             let error = error.trim_start_matches("no connection: ");
             format!("{url} cannot be reached: {error}. Check that the server runs, and its host and port.")
         })?;
+        if self.is_plain() {
+            return Ok(());
+        }
         let within = self.patience.max(LEAST);
         let deadline = Instant::now() + within;
         let tls = ClientConnection::new(self.tls.clone(), self.name.clone());
@@ -52,7 +55,7 @@ impl Target {
         match tls {
             Some(Error::InvalidCertificate(why)) => self.advice_on_certificate(why),
             Some(Error::InvalidMessage(_)) => {
-                "does not speak TLS on this port. A session of Mles has to run over TLS (clause T1.1).".into()
+                "does not speak TLS on this port. A session of Mles has to run over TLS (clause T1.1). To test everything else, give a URL with ws://.".into()
             }
             Some(Error::AlertReceived(AlertDescription::NoApplicationProtocol)) => {
                 "refuses http/1.1 when it is offered by ALPN (clause T1.3).".into()

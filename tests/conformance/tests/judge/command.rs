@@ -25,6 +25,11 @@ impl Tester {
         Self { url, files }
     }
 
+    pub(crate) fn without_tls(address: impl Display) -> Self {
+        let (url, files) = (format!("ws://{address}"), TempDir::new());
+        Self { url, files }
+    }
+
     fn output(&self, args: &str) -> Said {
         let mut command = Command::new(env!("CARGO_BIN_EXE_mles-conformance"));
         command.arg(&self.url).args(args.split_whitespace());

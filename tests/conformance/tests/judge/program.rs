@@ -77,6 +77,50 @@ fn verdicts_on_dialers_are_right() {
     DIALERS.judge();
 }
 
+/// Our waits vary by a quarter, so these speeds of the clock bring them close to both bounds of U1.3.
+#[test]
+#[ignore = "needs faketime"]
+fn delays_near_the_bounds_pass() {
+    let names = [
+        "U1.3/doubles-with-each-pass",
+        "U1.3/lost-soon",
+        "U1.3/between-entries",
+        "G1.1/in-order",
+    ];
+    for speed in ["1.45", "0.65"] {
+        let library = "/usr/$LIB/faketime/libfaketimeMT.so.1";
+        let command = format!("export LD_PRELOAD='{library}' FAKETIME='+0 x{speed}'; RIGHT").leak();
+        let variant = run_wrong("has other delays", command);
+        let subject = DIALERS.subject(STD, variant, Duration::from_secs(2));
+        for case in cases_that(|case| names.contains(&&*case.name)) {
+            let verdict = run_one(&subject, &case);
+            assert_eq!(
+                verdict.status(),
+                Status::Pass,
+                "{speed}: {:?}",
+                verdict.result
+            );
+        }
+    }
+}
+
+#[test]
+fn bridges_are_optional() {
+    let case = &cases_that(|case| case.name == "B1.1/header")[0];
+    for command in [
+        "unset MLES_BRIDGE; RIGHT",
+        r#"[ -z "$MLES_BRIDGE" ] || exit 2; RIGHT"#,
+    ] {
+        let subject = DIALERS.subject(
+            STD,
+            run_wrong("has no bridges", command),
+            Duration::from_secs(2),
+        );
+        let verdict = run_one(&subject, case);
+        assert_eq!(verdict.status(), Status::Skip, "{:?}", verdict.result);
+    }
+}
+
 #[test]
 fn rules_are_judged_only_if_the_server_reads_them() {
     let plain = run_wrong("has one key", "unset MLES_KEYS; RIGHT");

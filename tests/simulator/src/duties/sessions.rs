@@ -16,7 +16,8 @@ const SILENCE_MAX: Time = 96 * SECOND;
 const KEEPS_INCUMBENT: Duty =
     "a newcomer is closed after 5 s if the incumbent has sent data, but no pong (J1.4)";
 const REPLACES_INCUMBENT: Duty = "a newcomer replaces an incumbent that is silent for 5 s (J1.5)";
-const CLOSES_SILENT: Duty = "a member is closed with 4005 after 96 s without any data (K1.2, K1.3)";
+pub(super) const CLOSES_SILENT: Duty =
+    "a member is closed with 4005 after 96 s without any data (K1.2, K1.3)";
 
 #[derive(Clone)]
 pub(super) struct Member {

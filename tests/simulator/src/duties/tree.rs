@@ -24,7 +24,7 @@ pub(super) const KEEPS_ROLE: Duty =
 pub(super) const IGNORES_IN_TURN: Duty =
     "a turn ends all joins, and frames are ignored until its answer (G1.4, G1.8)";
 const BREAKS_RING: Duty = "the node with the greatest uid, and no other, breaks a ring (R1.3)";
-const CLOSES_SILENT: Duty = "a link is closed with 4005 after 20 s of silence (U1.6)";
+pub(super) const CLOSES_SILENT: Duty = "a link is closed with 4005 after 20 s of silence (U1.6)";
 const SUSPECTS: Duty =
     "after a dial from above, the upstream gets a ping and 10 s to answer (R1.6)";
 const AWAITS_TURN: Duty = "a link is closed with 4003 if its turn is unanswered for 60 s (G1.7)";

@@ -97,7 +97,7 @@ impl Program {
                 Err(_) => self.read_errors(),
             }
             if answer.len() > LINE_MAX {
-                return Err(self.fail(PRINTS_ACTIONS, "The answer is longer than 4 MiB."));
+                return Err(self.fail(PRINTS_ACTIONS, super::TOO_LONG));
             }
         }
         self.remember('<', String::from_utf8_lossy(&answer).trim_end());

@@ -38,7 +38,7 @@ use crate::selection::{Aim, no_such_case};
 #[command(name = "mles-conformance", version)]
 #[command(mut_group("random_runs", |it| it.conflicts_with_all(["server", "client", "dialer", "list", "print_rules", "only", "json", "html", "junit"])))]
 pub(crate) struct Options {
-    /// The server: wss://host:port
+    /// The server: wss://host:port, or ws://host:port to test everything but TLS
     #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer", "random_runs"], conflicts_with_all = ["client", "dialer"])]
     server: Option<String>,
     /// Test a client, which this shell command starts for each case

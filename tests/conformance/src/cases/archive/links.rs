@@ -230,8 +230,10 @@ fn from_a_peer(test: &mut ServerTest) -> Judged {
 }
 
 fn reports_a_loss(test: &mut ServerTest) -> Judged {
-    let mut link = link(test)?;
+    test.peer_key()?;
+    // The link opens afterwards, because it would answer no pings during the overflow (U1.6).
     let said = overflow(test)?;
+    let mut link = link(test)?;
     let [had, lost] = [0, 1].map(|nth| parts(said.receipts[nth].id()).1);
     let origin = link.server();
     let mut frames = join(test, &mut link, &json!({&origin: had}))?;

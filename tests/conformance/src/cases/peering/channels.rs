@@ -40,6 +40,8 @@ fn too_many_channels(test: &mut ServerTest) -> Judged {
                 matches!(heard.kind, Kind::Join | Kind::Leave)
             })?;
             if answer.kind == Kind::Leave {
+                // Until the server has released these channels, it may refuse the next case's joins.
+                link.leave();
                 return Ok(());
             }
             joined += 1;

@@ -3,12 +3,19 @@
 mod choosing;
 mod merging;
 mod opening;
+mod runtime;
 
 use crate::case::{Case, Judged, holds};
 use crate::link::{Heard, Link};
 
 pub(super) fn cases() -> Vec<Case> {
-    [opening::cases(), choosing::cases(), merging::cases()].concat()
+    [
+        opening::cases(),
+        choosing::cases(),
+        merging::cases(),
+        runtime::cases(),
+    ]
+    .concat()
 }
 
 /// Whether a handshake asks for the reply only.

@@ -119,6 +119,8 @@ fn goes_on_above(test: &mut ServerTest) -> Judged {
     }
     alice.leave();
     link.say(link.leave_of(&channel))?;
+    // The server cannot forget the channel before it has read the leave.
+    link.still_works().map_err(Stop::on_the_way)?;
     fill(test)?;
     let mut other = test.link("other")?;
     let (_, messages) = other.join(&channel)?;
@@ -127,7 +129,7 @@ fn goes_on_above(test: &mut ServerTest) -> Judged {
         return Err(Stop::Inconclusive(why.into()));
     }
     // Leaves it again: it is forgotten now, if it was not before.
-    drop(other);
+    other.leave();
     let mut other = test.link("another")?;
     other.join(&channel)?;
     let mut alice = test.join("alice")?;

@@ -17,6 +17,7 @@ pub(super) fn cases() -> Vec<Case> {
 const PING: Duration = Duration::from_secs(5);
 
 fn pings(test: &mut ServerTest) -> Judged {
+    let opened = Instant::now();
     let (mut link, _alice) = test.link_and_alice()?;
     let (mut first, mut count) = (None, 0);
     let deadline = Instant::now() + 4 * PING + test.patience();
@@ -27,8 +28,10 @@ fn pings(test: &mut ServerTest) -> Judged {
         match link.session.next(Duration::from_millis(500))? {
             Some(Event::Ping(_)) => {
                 let now = Instant::now();
-                // From the first on: one that is late on its way is not too early before the next.
-                let began = *first.get_or_insert(now);
+                // If the first ping is overdue, its way may have delayed it by that much.
+                let first_read = *first.get_or_insert(now);
+                let first_due = now.checked_sub(PING * count).unwrap_or(opened);
+                let began = first_due.clamp(first_read.min(opened + PING), first_read);
                 lasted(
                     began,
                     now,

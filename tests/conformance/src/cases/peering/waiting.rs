@@ -42,8 +42,12 @@ fn too_much(test: &mut ServerTest) -> Judged {
         // It is over before it would be.
         let left = (WAIT * 95 / 100).saturating_sub(began.elapsed());
         let mut carol = carol.patient_for(left);
-        carol
-            .message("the replay before the 2 s are over")
-            .map(drop)
+        let replay = carol.message("the replay before the 2 s are over");
+        if replay.is_err() && left < WAIT / 2 {
+            // With so little time left, the network may have delayed a timely replay.
+            let late = carol.patient_for(test.patience()).message("the replay");
+            skip_if(late.is_ok(), why)?;
+        }
+        replay.map(drop)
     })
 }

@@ -185,8 +185,7 @@ fn lags(test: &mut ServerTest) -> Judged {
     skip_if(outbox > 32 << 20 || largest < SIZE, why)?;
     let mut alice = Conversation::of(test, 1)?.alice;
     let tcp = test.target().connect_narrow().map_err(Stop::Inconclusive)?;
-    let secured = test.shake(test.on("reader", tcp)?, test.target().tls.clone())?;
-    let connection = secured.map_err(|end| Stop::Inconclusive(format!("TLS: {end}")))?;
+    let connection = test.secured(test.on("reader", tcp)?)?;
     let (mut reader, _) = follower(test, connection, "follow").map_err(Stop::on_the_way)?;
     test.note("the reader stops reading");
     let frame = [Frame::text(vec![b'x'; SIZE as usize])];

@@ -69,7 +69,12 @@ impl Screen {
         for cause in told.iter().chain(&told_unclear) {
             self.failure(report, cause, lines);
         }
-        self.names("Also failed", &rest);
+        for same in rest.chunk_by(|one, next| one.first.effect() == next.first.effect()) {
+            self.names(
+                &format!("Also failed, which {}", same[0].first.effect()),
+                same,
+            );
+        }
         let title = "Unclear, mostly because something else fails";
         self.names(title, &rest_unclear);
         if !rest.is_empty() || !rest_unclear.is_empty() {
@@ -130,6 +135,7 @@ impl Screen {
                 self.line(format!("  unclear   {}", shortened(why)));
             }
         }
+        self.line(format!("  effect    {}", verdict.effect()));
         self.transcript(verdict, lines);
         if let Some(habit) = library::habit_behind(verdict) {
             let habit = &habit.text;

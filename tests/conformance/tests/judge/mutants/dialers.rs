@@ -12,13 +12,39 @@ pub(crate) fn mutants() -> Vec<Mutant> {
         push::with_service(),
     ]
     .concat();
-    [choosing(), opening(), lower_end(), merging(), others].concat()
+    [
+        runtimes(),
+        choosing(),
+        opening(),
+        lower_end(),
+        merging(),
+        others,
+    ]
+    .concat()
 }
 
 /// Each trouble with a peer ends the server, and it is started again.
 const RESTARTS: &str = r#"while :; do
     (sh -c 'echo $PPID'; RIGHT) 2>&1 | { read server; grep -qE 'link .* closed|WARN peer'; kill $server; }
 done"#;
+
+fn runtimes() -> Vec<Mutant> {
+    const GIVES_UP: &str = "(sh -c 'echo $PPID'; RIGHT) 2>&1 | { read server; grep -q 'WARN peer'; kill -STOP $server; sleep 60; }";
+    vec![
+        run_wrong("never learns that a dial has failed", GIVES_UP).noticed_by("U1.2/closed-port"),
+        run_wrong(
+            "hangs in a dial",
+            "(RIGHT) & sleep 8; kill -STOP $!; sleep 60",
+        )
+        .noticed_by("O1.8/mute-port O1.8/mute-after-tls"),
+        mutant("has a fixed seed", || {
+            link::rewrites(Up, Passing::is_handshake, |head, _| {
+                head["uid"] = json!("7".repeat(32))
+            })
+        })
+        .noticed_by("O1.2/new-uid-after-a-restart"),
+    ]
+}
 
 fn choosing() -> Vec<Mutant> {
     vec![

@@ -348,7 +348,7 @@ impl Run {
                 let sent = self.send(conn, Frame::text("x".repeat(self.monitor.max as usize + 1)));
                 // A port that passes this payload on exceeds the limit on an answer.
                 sent.map_err(|mut violation| {
-                    if violation.property == crate::port::PRINTS_ACTIONS {
+                    if violation.evidence.contains(crate::port::TOO_LONG) {
                         violation.property =
                             "a payload above the node's own `max` closes the link with 4012 (F1.5)";
                     }

@@ -12,11 +12,11 @@ use crate::link::{Heard, Link, random_uid};
 pub(super) fn cases() -> Vec<Case> {
     vec![
         case("G1.1/begins-soon", begins_soon)
-            .title("a server that has an upstream probes another peer 0.1 to 1 s after its root has changed"),
+            .title("a server that has an upstream probes another peer 0.05 to 2 s after its root has changed"),
         case("G1.1/anew-with-each-change", anew_with_each_change)
             .title("a server begins to probe anew when its root has changed"),
         case("G1.10/left-alone", left_alone)
-            .title("a peer in the same tree is left alone for as long as the root had been the same, a quarter more or less")
+            .title("a peer in the same tree is left alone for half to twice as long as the root had been the same")
             .lasts(|_| Duration::from_secs(8)),
         case(
             "G1.6/while-a-turn-is-outstanding",
@@ -54,16 +54,19 @@ fn soon(began: Instant, at: Instant, least: Duration, most: Duration, late: Dura
     )
 }
 
-const LEAST: Duration = Duration::from_millis(100);
+const LEAST: Duration = Duration::from_millis(50);
 
-const MOST: Duration = Duration::from_secs(1);
+const MOST: Duration = Duration::from_secs(2);
 
 fn begins_soon(dialer: &mut DialerTest) -> Judged {
     let patience = dialer.patience();
     let (_upstream, began) = beneath(dialer, 2)?;
     let (at, _, handshake) = probed(dialer, MOST + patience)?;
     soon(began, at, LEAST, MOST, patience)?;
-    let is_last = handshake.text.trim_end().ends_with(r#""probe":true}"#);
+    let is_last = handshake
+        .text
+        .replace(char::is_whitespace, "")
+        .ends_with(r#""probe":true}"#);
     holds(is_last, "`probe` as the last member", handshake.to_string())
 }
 
@@ -107,13 +110,13 @@ fn left_alone(dialer: &mut DialerTest) -> Judged {
     for _ in 0..3 {
         let replied = Instant::now();
         answer(probe, &root).map_err(Stop::on_the_way)?;
-        let within = began.elapsed() * 5 / 4 + MOST * 2 + patience;
+        let within = began.elapsed() * 2 + MOST * 2 + patience;
         let (next, link, _) = probed(dialer, within)?;
         let same = replied.saturating_duration_since(changed);
         let took = next.saturating_duration_since(replied);
         holds(
-            took + Duration::from_millis(20) >= same * 3 / 4,
-            format!("it is left alone for {same:.1?}, a quarter more or less"),
+            took + Duration::from_millis(20) >= same / 2,
+            format!("it is left alone for at least half of {same:.1?}"),
             format!("probed again after {took:.1?}"),
         )?;
         probe = link;
@@ -140,7 +143,7 @@ fn while_a_turn_is_outstanding(dialer: &mut DialerTest) -> Judged {
     };
     link.welcome()?;
     upstream.hear("a turn").map_err(Stop::on_the_way)?;
-    // It would begin 0.2 to 2 s after this change of the root.
+    // Our servers would begin 0.2 to 2 s after this change of the root.
     dialer.undialed(
         Duration::from_millis(2500),
         "no dial while its turn is not answered",

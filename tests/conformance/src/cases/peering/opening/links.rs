@@ -60,6 +60,7 @@ fn all_links(test: &ServerTest) -> Judged<Vec<Link>> {
     skip_if(limits.rate_limit.is_some_and(|limit| limit < 100), why)?;
     let mut links: Vec<Link> = Vec::new();
     let mut heard = Instant::now();
+    let mut retries = 0;
     loop {
         // So that none is closed because it does not answer pings.
         if heard.elapsed() > Duration::from_secs(3) {
@@ -76,10 +77,23 @@ fn all_links(test: &ServerTest) -> Judged<Vec<Link>> {
         };
         match link.next(test.patience())? {
             Some(Said::Frame(_)) if links.len() < 64 => links.push(link),
-            Some(Said::Close(close)) if close.code == Some(4004) => return Ok(links),
+            Some(Said::Close(close)) if close.code == Some(4004) => {
+                if links.len() == 64 || retries == 4 {
+                    return Ok(links);
+                }
+                // The server may not have noticed yet that the links of earlier cases have ended.
+                retries += 1;
+                std::thread::sleep(test.patience() / 4);
+            }
             other => return Err(missed(expected, other, test.patience())),
         }
     }
+}
+
+/// Ends all links, and waits until the server has room for those of the next case.
+fn release(mut links: Vec<Link>) {
+    links.truncate(4);
+    links.into_iter().for_each(Link::leave);
 }
 
 fn links_64(test: &mut ServerTest) -> Judged {
@@ -88,9 +102,11 @@ fn links_64(test: &mut ServerTest) -> Judged {
     if let Some(link) = links.first_mut() {
         link.still_works()?;
     }
-    match links.len() {
+    let count = links.len();
+    release(links);
+    match count {
         64 => Ok(()),
-        count => Err(Stop::Inconclusive(format!(
+        _ => Err(Stop::Inconclusive(format!(
             "the server took {count} links; it may have others, of which it cannot be known here"
         ))),
     }
@@ -105,5 +121,8 @@ fn no_room_needed(test: &mut ServerTest) -> Judged {
     let mut again = test.peer("again")?;
     again.uid.clone_from(&former.uid);
     again.shake()?;
-    former.closed(4002).map(drop)
+    former.closed(4002)?;
+    links[0] = again;
+    release(links);
+    Ok(())
 }

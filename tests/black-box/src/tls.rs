@@ -46,6 +46,24 @@ pub fn config_of(versions: &[&'static SupportedProtocolVersion], alpn: &[&str]) 
     config
 }
 
+/// A configuration that takes any certificate, and offers these key exchanges in this order.
+#[must_use]
+pub fn config_with_groups(
+    version: &'static SupportedProtocolVersion,
+    kx_groups: Vec<&'static dyn rustls::crypto::SupportedKxGroup>,
+) -> ClientConfig {
+    let provider = CryptoProvider {
+        kx_groups,
+        ..classical_provider()
+    };
+    ClientConfig::builder_with_provider(Arc::new(provider))
+        .with_protocol_versions(&[version])
+        .unwrap()
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(Anyone(classical_provider())))
+        .with_no_client_auth()
+}
+
 /// A configuration that trusts this certificate alone, and checks the name.
 #[must_use]
 pub fn config_trusting(certificate: CertificateDer<'static>) -> Arc<ClientConfig> {

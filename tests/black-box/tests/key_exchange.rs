@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use black_box::{Binary, Client, Server, Site, suite, tcp, tls};
 use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
+use rustls::crypto::ring::kx_group::{SECP384R1, X25519};
 use rustls::version::{TLS12, TLS13};
 use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, StreamOwned};
 
 suite! {
     our_clients_use_the_hybrid,
     old_clients_use_x25519,
+    clients_that_prefer_p384_get_it,
     a_hello_in_small_records_may_follow_a_proxy_header,
     a_malformed_share_gets_an_alert,
 }
@@ -58,6 +60,22 @@ fn old_clients_use_x25519(binary: &Binary) {
         let config = Arc::new(tls::config_of(&[version], &[]));
         let stream = tls::connect(server.tcp(), &config).unwrap();
         assert_joins_with(stream, NamedGroup::X25519);
+    }
+}
+
+fn clients_that_prefer_p384_get_it(binary: &Binary) {
+    let server = Server::start(binary, "");
+    for version in [&TLS12, &TLS13] {
+        for groups in [
+            vec![SECP384R1],
+            vec![X25519, SECP384R1],
+            vec![SECP384R1, X25519],
+        ] {
+            let preferred = groups[0].name();
+            let config = Arc::new(tls::config_with_groups(version, groups));
+            let stream = tls::connect(server.tcp(), &config);
+            assert_joins_with(stream.unwrap(), preferred);
+        }
     }
 }
 

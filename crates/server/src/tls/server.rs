@@ -21,6 +21,7 @@ use x509_parser::parse_x509_certificate;
 use x509_parser::time::ASN1Time;
 
 mod identities;
+mod key_groups;
 
 pub use crate::tls::files::load_identity;
 pub use identities::CertificateResolver;
@@ -130,7 +131,7 @@ pub enum IdentityError {
 /// A configuration that uses the current certificates of the resolver.
 pub fn server_config(identities: &Arc<CertificateResolver>) -> Arc<ServerConfig> {
     // Building fails only if the provider has no cipher suite for a version.
-    let mut config = ServerConfig::builder_with_provider(provider())
+    let mut config = ServerConfig::builder_with_provider(key_groups::provider())
         .with_protocol_versions(&[&TLS13, &TLS12])
         .expect("ring has cipher suites for TLS 1.2 and 1.3")
         .with_no_client_auth()

@@ -118,6 +118,7 @@ pub(super) fn host_names(certificate: &X509Certificate<'_>) -> Vec<String> {
 
 impl ResolvesServerCert for CertificateResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        super::key_groups::note_preference(&hello);
         self.choose(hello.server_name())
     }
 }

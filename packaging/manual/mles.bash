@@ -1293,7 +1293,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__restore)
-            opts="-h --revive-keys --revive-messages --allow-damage --config --help"
+            opts="-h --take-over --keep-keys --revive-keys --revive-messages --allow-damage --config --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

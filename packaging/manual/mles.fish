@@ -215,6 +215,8 @@ complete -c mles -n "__fish_mles_using_subcommand backup" -l control -d 'Use thi
 complete -c mles -n "__fish_mles_using_subcommand backup" -l daily -d 'Used by the server for its daily backup'
 complete -c mles -n "__fish_mles_using_subcommand backup" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand restore" -l config -d 'Where the server\'s configuration file belongs. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand restore" -l take-over -d 'Make this invited replica the main server. This needs no backup and no second copy of the archive'
+complete -c mles -n "__fish_mles_using_subcommand restore" -l keep-keys -d 'Use the keys of this machine, even if those of the backup may be newer'
 complete -c mles -n "__fish_mles_using_subcommand restore" -l revive-keys -d 'Use the keys of the backup, even those that you have revoked since'
 complete -c mles -n "__fish_mles_using_subcommand restore" -l revive-messages -d 'Also restore the messages that were deleted after the backup'
 complete -c mles -n "__fish_mles_using_subcommand restore" -l allow-damage -d 'If the backup itself is damaged, restore what is readable'

@@ -94,6 +94,9 @@ class Proxies(Machine):
         self.check_proxy("https://example.org")
 
     def check_proxy(self, url: str) -> None:
+        with self.subTest("the deployment is interoperable"):
+            shell(f"mles-conformance {url.replace('https', 'wss')}/ --goal interoperable --keep-going", 600)
+
         append(SETTINGS, inline("ntfy.md", "Turn on the API", "ntfy ="))
         link, key = require_keys(url)
         authorization = ("-H", f"Authorization: Bearer {key}")

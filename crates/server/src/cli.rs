@@ -101,7 +101,7 @@ impl Row {
 
     fn user(&self) -> Result<User, String> {
         match self.edits_files.then(hint::config_file).flatten() {
-            Some(file) => owner::of_path(&file),
+            Some(file) => owner::of_settings(&file),
             None => Ok(User::CALLER),
         }
     }

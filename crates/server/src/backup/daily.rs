@@ -119,6 +119,8 @@ fn explain(directory: &Path, error: &io::Error) -> String {
 
 struct Backup {
     folder: PathBuf,
+    /// It orders the series, even if the numbers have started again in an empty directory.
+    generation: u64,
     number: u32,
     messages: u64,
     is_good: bool,
@@ -142,13 +144,14 @@ fn series(directory: &Path, inventory: &Inventory) -> Vec<Backup> {
         }
         Some(Backup {
             folder,
+            generation: manifest.lineage.generation(),
             number,
             messages: manifest.messages,
             is_good: manifest.damage.is_empty(),
         })
     };
     let mut series = Vec::from_iter(folder::list(directory, "").into_iter().filter_map(own));
-    series.sort_by_key(|backup| backup.number);
+    series.sort_by_key(|backup| (backup.generation, backup.number));
     series
 }
 
@@ -192,7 +195,7 @@ fn outdated(series: &[Backup]) -> impl Iterator<Item = &Backup> {
         } else {
             0
         };
-        newest - backup.number >= DAYS_KEPT + 7 * weeks
+        newest.saturating_sub(backup.number) >= DAYS_KEPT + 7 * weeks
     })
 }
 
@@ -206,6 +209,7 @@ mod tests {
         for number in 0..100 {
             series.push(Backup {
                 folder: PathBuf::new(),
+                generation: number.into(),
                 number,
                 messages: 0,
                 is_good: is_good(number),
@@ -219,6 +223,19 @@ mod tests {
     #[test]
     fn seven_daily_and_four_weekly_backups_stay() {
         assert_eq!(kept(|_| true), [70, 77, 84, 91, 93, 94, 95, 96, 97, 98, 99]);
+    }
+
+    #[test]
+    fn earlier_backups_with_higher_numbers_displace_no_later_one() {
+        let backup = |(generation, number)| Backup {
+            folder: PathBuf::new(),
+            generation,
+            number,
+            messages: 0,
+            is_good: true,
+        };
+        let series = [(13, 12), (14, 0), (15, 1), (16, 2)].map(backup);
+        assert_eq!(outdated(&series).count(), 0);
     }
 
     #[test]

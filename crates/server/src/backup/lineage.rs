@@ -28,6 +28,11 @@ impl Lineage {
         self.0.get(server).copied()
     }
 
+    /// A backup has a higher generation than each backup from which it descends.
+    pub(super) fn generation(&self) -> u64 {
+        self.0.values().copied().map(u64::from).sum()
+    }
+
     /// Whether `other` is this state, or an earlier one.
     pub(super) fn includes(&self, other: &Self) -> bool {
         other

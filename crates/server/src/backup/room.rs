@@ -21,6 +21,7 @@ pub(super) fn shortfall(destination: &Destination, inventory: &Inventory) -> Opt
     let disk = rustix::fs::statvfs(&destination.directory).ok()?;
     let block = disk.f_frsize.max(1);
     let small = save::small_files(inventory).files.into_values();
+    let mut files = SPARE_BLOCKS + small.len() as u64;
     let mut needed = SPARE_BLOCKS * block;
     needed += small
         .map(|file| (file.len() as u64).next_multiple_of(block))
@@ -37,6 +38,7 @@ pub(super) fn shortfall(destination: &Destination, inventory: &Inventory) -> Opt
                 .as_ref()
                 .zip(path.file_name())
                 .is_some_and(|(folder, name)| folder.join(name).exists());
+            files += u64::from(!is_saved);
             needed += ENTRY_BYTES
                 + if is_saved {
                     0
@@ -46,13 +48,11 @@ pub(super) fn shortfall(destination: &Destination, inventory: &Inventory) -> Opt
         });
     }
 
-    // If the disk itself has enough room, a quota is used up.
+    // If the disk has enough room, a quota or its inodes are used up, and nothing says by how much.
     let free = disk.f_bavail.saturating_mul(block);
-    Some(
-        (needed + destination.reserve(inventory, true))
-            .checked_sub(free)
-            .unwrap_or(needed),
-    )
+    let lacks_inodes = disk.f_files > 0 && disk.f_favail < files;
+    let lacking = (needed + destination.reserve(inventory, true)).checked_sub(free);
+    lacking.filter(|_| !lacks_inodes)
 }
 
 /// How many of these folders must go to free that many bytes. `None` if all of them are too few.

@@ -107,7 +107,8 @@ pub(super) fn load(args: Arguments) -> Result<HistoryRequest, Exit> {
     })
 }
 
-/// Root works in a server's history file as the server's user, but in its own backups as itself.
+/// Root works in a server's history file as the server's user. Outside a server's folders, it works
+/// in its own copies as itself.
 pub(super) fn run_as_owner(
     request: &HistoryRequest,
     run: fn(&HistoryRequest) -> Result<ExitCode, String>,
@@ -121,7 +122,8 @@ pub(super) fn run_as_owner(
     if let HistoryTask::BackUp(_) = task {
         stall::exit_if_stalled()?;
     }
-    let user = if is_roots { User::CALLER } else { owner };
+    let is_own_copy = is_roots && owner::of_usual_server(file)? == User::CALLER;
+    let user = if is_own_copy { User::CALLER } else { owner };
     user.act(|| run(request))
 }
 

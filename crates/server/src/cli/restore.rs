@@ -35,7 +35,7 @@ pub(super) struct Options {
     path: Option<PathBuf>,
 
     /// Make this invited replica the main server. This needs no backup and no second copy of the archive.
-    #[arg(long, conflicts_with_all = ["path", "keep_keys", "revive_keys", "revive_messages", "allow_damage"])]
+    #[arg(long, conflicts_with_all = ["path", "keep_keys", "revive_messages", "allow_damage"])]
     take_over: bool,
 
     /// Use the keys of this machine, even if those of the backup may be newer.

@@ -15,6 +15,8 @@ black_box::suite!(
     #[ignore = "needs root: run by .ci/run"]
     no_command_follows_a_link_of_the_server_to_the_files_of_root,
     #[ignore = "needs root: run by .ci/run"]
+    a_server_in_an_unusual_place_cannot_choose_what_root_changes,
+    #[ignore = "needs root: run by .ci/run"]
     a_backup_chooses_nothing_that_root_reads_or_creates,
     #[ignore = "needs root and libfaketime: run by .ci/run"]
     a_full_disk_costs_backups_only_if_the_next_one_then_fits,
@@ -127,6 +129,26 @@ fn no_command_follows_a_link_of_the_server_to_the_files_of_root(binary: &Binary)
     ] {
         assert!(!machine.run(line).status.success(), "{line}");
         assert!(files(private.path()) == before, "{line}");
+    }
+}
+
+fn a_server_in_an_unusual_place_cannot_choose_what_root_changes(binary: &Binary) {
+    let (machine, _) = Machine::filled(binary);
+    give_away(&machine);
+    let private = private_folder();
+    let secret = private.file("secret", SECRET);
+    replace_with_link(&machine.path("keys"), &secret);
+    let of_root = TempDir::new();
+    run("chmod 755", of_root.path());
+    let owned = of_root.file("mles.toml", format!("keys = '{secret}'"));
+    run(&format!("chown {USER}"), Path::new(&owned));
+
+    // This machine has another data directory.
+    let elsewhere = Machine::empty(binary);
+    for config in [machine.path("mles.toml").display().to_string(), owned] {
+        let ended = elsewhere.run(&format!("invite eve --channel family --config {config}"));
+        assert!(!ended.status.success(), "{config}");
+        assert_eq!(fs::read_to_string(&secret).unwrap(), SECRET);
     }
 }
 

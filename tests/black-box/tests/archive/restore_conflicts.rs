@@ -8,6 +8,7 @@ use super::*;
 black_box::shared!(
     conflicting_keys_stop_the_restore_until_the_operator_chooses,
     a_date_alone_revives_no_key,
+    the_backup_of_a_rehearsal_revives_no_deleted_key,
     a_renamed_or_packed_backup_is_not_passed_over,
     a_manifest_installs_only_the_files_of_settings,
 );
@@ -66,6 +67,19 @@ fn a_date_alone_revives_no_key(binary: &Binary) {
         .set_modified(UNIX_EPOCH)
         .unwrap();
     assert_says(&machine.restore(&backup, ""), 1, "not certain");
+}
+
+fn the_backup_of_a_rehearsal_revives_no_deleted_key(binary: &Binary) {
+    let (main, _) = Machine::filled(binary);
+    let [disk, other_disk] = [(); 2].map(|()| TempDir::new());
+    let spare = Machine::empty(binary);
+    spare.restore(&main.back_up(disk.path()), "").assert_code(0);
+    fs::write(main.path("keys"), format!("admin {ADMIN} read *")).unwrap();
+    let keys = fs::File::open(main.path("keys")).unwrap();
+    keys.set_modified(UNIX_EPOCH).unwrap();
+    main.back_up(disk.path());
+    let stopped = main.restore(&spare.back_up(other_disk.path()), "");
+    assert_says(&stopped, 1, "another copy");
 }
 
 fn a_renamed_or_packed_backup_is_not_passed_over(binary: &Binary) {

@@ -7,7 +7,10 @@ use serde_json::Value;
 
 use super::*;
 
-black_box::suite!(a_server_survives_a_rehearsal_a_takeover_and_the_way_back);
+black_box::suite!(
+    a_server_survives_a_rehearsal_a_takeover_and_the_way_back,
+    the_old_machine_returns_as_a_replica_and_keeps_its_revocation,
+);
 
 /// What must hold on whichever machine is the server.
 #[derive(Default)]
@@ -121,6 +124,7 @@ fn a_server_survives_a_rehearsal_a_takeover_and_the_way_back(binary: &Binary) {
     family.invite(&home, "ilse");
     family.post(&server, "after the revocation");
     next_day(&home, &server);
+    family.check(&home, &server, &[]);
     rehearse(&trial, share.path(), &family);
 
     let (attic, replica) = home.add_replica("attic");
@@ -175,4 +179,42 @@ fn a_server_survives_a_rehearsal_a_takeover_and_the_way_back(binary: &Binary) {
 
     fs::remove_dir_all(latest).unwrap();
     family.check(&home, &server, &["backup_missing"]);
+}
+
+fn the_old_machine_returns_as_a_replica_and_keeps_its_revocation(binary: &Binary) {
+    let home = Machine::with_settings(binary, "");
+    let (server, alice) = home.start_main();
+    let mut family = Family::default();
+    family.valid.push(alice);
+    family.invite(&home, "phone");
+    let (attic, replica) = home.add_replica("attic");
+    home.wait_until_protected();
+    replica.stop().assert_code(0);
+    family.post(&server, "only at home");
+    family.revoke_latest(&home, "phone");
+    let port = server.address().port();
+    server.stop().assert_code(0);
+
+    attic.output("restore --take-over");
+    let server = attic.start_on(port);
+    attic.output("replica remove attic");
+    family.post(&server, "only in the attic");
+
+    let settings = home.read("mles.toml");
+    let is_kept = |line: &&str| !line.starts_with("keys ") && !line.starts_with("replicas ");
+    let settings = Vec::from_iter(settings.lines().filter(is_kept)).join("\n");
+    fs::write(home.path("mles.toml"), settings + "\n").unwrap();
+    home.accept(attic.output("replica add home")).assert_code(0);
+    let replica = home.start_on(0);
+    home.wait_for_message("only in the attic");
+    attic.wait_until_protected();
+    replica.stop().assert_code(0);
+    server.stop().assert_code(0);
+
+    assert_says(&home.run("restore --take-over"), 1, "has revoked phone");
+    home.output("restore --take-over --revive-keys");
+    home.run("revoke phone").assert_code(3);
+    let server = home.start_on(port);
+    home.output("replica remove home");
+    family.check(&home, &server, &[]);
 }

@@ -48,9 +48,8 @@ struct Evidence {
 
 impl Restore<'_> {
     pub(super) fn choose_keys(&self, source: &Source) -> Result<Keys, Stop> {
-        // A key file that lies on a replica knows nothing of the main server's revocations.
         if self.current.history_of_invited_replica().is_some() {
-            return Ok(Keys::Saved);
+            return self.keep_revocations(&source.bundle).map(|()| Keys::Saved);
         }
         let Evidence {
             for_current,
@@ -80,6 +79,30 @@ impl Restore<'_> {
                 choice("To use the keys of the backup", [for_backup, doubts].concat(), "--revive-keys"),
                 choice("To keep the keys of this machine", for_current, "--keep-keys"),
             ],
+        })
+    }
+
+    /// A key file that lies on a replica knows nothing of the main server's revocations. It can
+    /// contain its own, though, if the replica was a main server before.
+    fn keep_revocations(&self, backup: &Bundle) -> Result<(), Stop> {
+        let revoked = || {
+            let (_, current) = self.current_file("keys", backup)?;
+            let saved = saved(backup, backup.named.get("keys")?.first()?)?;
+            revoked(&current, saved).filter(|labels| !labels.is_empty())
+        };
+        let Some(labels) = revoked().filter(|_| self.keys != Some(Keys::Revived)) else {
+            return Ok(());
+        };
+        Err(Stop {
+            why: format!("only the former key file of this machine has revoked {labels}"),
+            choices: vec![Choice {
+                purpose: "To make these keys valid, until you repeat 'mles revoke'".to_owned(),
+                backup: self.backup.map(Path::to_owned),
+                option: Some(match self.backup {
+                    Some(_) => "--revive-keys",
+                    None => "--take-over --revive-keys",
+                }),
+            }],
         })
     }
 
@@ -127,11 +150,22 @@ impl Restore<'_> {
                 evidence
                     .for_current
                     .push("this machine has made or restored the backup".to_owned());
-            } else {
+            } else if source.lineage.includes(&own) {
                 evidence
                     .for_backup
                     .push("the backup was made on a later copy of this server".to_owned());
+            } else {
+                let doubt = "the backup was made on another copy of this server";
+                evidence.doubts.push(doubt.to_owned());
             }
+        }
+
+        // A needless setup replaces a shared key with a key file.
+        let is_foreign = !source.lineage.is_empty() && !own.is_related_to(&source.lineage);
+        if is_foreign && self.is_withdrawn("key-file", backup) && !backup.named.contains_key("keys")
+        {
+            let doubt = "this machine does not know its shared key";
+            evidence.doubts.push(doubt.to_owned());
         }
         evidence
     }

@@ -35,6 +35,11 @@ impl Restore<'_> {
                 };
                 swap.set_aside(role, invitation.clone());
             }
+            if let Some(time) = copy::time(history_file).filter(|_| self.backup.is_none()) {
+                report.notes.push(format!(
+                    "This replica has got the settings and keys at {time:.0}. It lacks any later change."
+                ));
+            }
             swap.set_aside(Role::Owner, copy::path(history_file));
             swap.set_aside(Role::Owner, Access::path(history_file));
             report.notes.push(

@@ -13,7 +13,6 @@ use crate::backup::bundle::{self, Bundle, Named, parse_keys};
 use crate::config::key_variables::SECRETS;
 use crate::config::settings;
 use crate::config::settings_text::SettingsText;
-use crate::user::User;
 
 /// The new configuration file, and the files to put beside it.
 pub(super) struct Plan<'a, 'r> {
@@ -55,11 +54,9 @@ impl<'a, 'r> Plan<'a, 'r> {
                 .iter()
                 .map(|file| file.origin.clone())
                 .collect();
-            let current = restore
-                .current
-                .paths
-                .get(key)
-                .filter(|paths| Some(*paths) == origins.as_ref());
+            let current = restore.current.paths.get(key).filter(|paths| {
+                Some(*paths) == origins.as_ref() || paths.iter().all(|path| path.is_symlink())
+            });
             match current.filter(|paths| paths.iter().all(|path| bundle::read(path).is_ok())) {
                 Some(paths) => plan.text.set(key, paths),
                 None => plan.use_backup(key),
@@ -257,7 +254,7 @@ impl Restore<'_> {
             .paths
             .get(key)
             .is_some_and(|paths| paths.contains(&self.config_file.with_file_name(wanted)));
-        if is_harmless || is_in_use || *self.installer == User::current() {
+        if is_harmless || is_in_use || !self.installer.is_root() {
             return wanted.to_owned();
         }
         format!("{wanted}.txt")

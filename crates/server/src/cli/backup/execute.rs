@@ -137,7 +137,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
                 .into(),
         );
     }
-    let _reader = owner::of_path(&installed.config_file)?.enter();
+    let _reader = owner::of_settings(&installed.config_file)?.enter();
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let file = Some(&*installed.config_file).filter(|file| installed.is_named || file.exists());
     let location = options.server.resolve_with(

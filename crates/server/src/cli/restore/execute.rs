@@ -208,7 +208,7 @@ fn owner(installed: &Installed, env: Env<'_>) -> Result<User, String> {
         return User::new(owner::account(name).ok_or_else(missing)?);
     }
     match owner::of_data(&data_directory(env).ok_or(NO_DIRECTORY)?)? {
-        owner if owner.is_root() => owner::of_path(&installed.config_file),
+        owner if owner.is_root() => owner::of_settings(&installed.config_file),
         owner => Ok(owner),
     }
 }

@@ -7,11 +7,46 @@ use std::process::Command;
 
 use super::server_location::SERVICE_DIRECTORY;
 use super::unit::Unit;
+use crate::config::variables::IMAGE_VARIABLE;
 use crate::tls::self_signed::data_directory;
 use crate::user::{Ids, User};
 
-/// The owner of a data directory who could redirect this path, or else the caller.
+/// The user who could redirect this path, or else the caller.
 pub(crate) fn of_path(path: &Path) -> Result<User, String> {
+    let owner = of_usual_server(path)?;
+    if owner != User::CALLER {
+        return Ok(owner);
+    }
+
+    // A server can have its files anywhere.
+    let _caller = User::CALLER.enter();
+    let path = std::path::absolute(path).unwrap_or_default();
+    let folder = || path.parent()?.metadata().ok();
+    let found = users_link(&path).or_else(folder);
+    found.map_or(Ok(User::CALLER), |found| of_file(&found))
+}
+
+/// The same for a configuration file, whose owner also chooses the paths in it.
+pub(crate) fn of_settings(file: &Path) -> Result<User, String> {
+    let owner = of_path(file)?;
+    match User::CALLER.act(|| file.metadata()) {
+        Ok(found) if owner == User::CALLER => of_file(&found),
+        _ => Ok(owner),
+    }
+}
+
+/// The first link on the way to a path that belongs to another user than root.
+fn users_link(path: &Path) -> Option<Metadata> {
+    let parts = path
+        .ancestors()
+        .filter_map(|part| part.symlink_metadata().ok());
+    parts
+        .filter(|part| part.is_symlink() && part.uid() != 0)
+        .last()
+}
+
+/// The owner of a data directory in a usual place who could redirect this path, or else the caller.
+pub(crate) fn of_usual_server(path: &Path) -> Result<User, String> {
     let _caller = User::CALLER.enter();
     let path = std::path::absolute(path).unwrap_or_default();
     let personal = path
@@ -37,10 +72,13 @@ pub(crate) fn of_path(path: &Path) -> Result<User, String> {
 pub(crate) fn of_data(directory: &Path) -> Result<User, String> {
     // A container can run the server as root, although its volume belongs to the image's user.
     let history = directory.join("history.db").symlink_metadata();
-    if history.is_ok_and(|file| file.is_file() && file.uid() == 0) && service_user().is_none() {
+    if history.is_ok_and(|file| file.is_file() && file.uid() == 0)
+        && std::env::var_os(IMAGE_VARIABLE).is_some()
+    {
         return Ok(User::CALLER);
     }
-    let existing = directory.ancestors().find_map(|path| path.metadata().ok());
+    let folder = || directory.ancestors().find_map(|path| path.metadata().ok());
+    let existing = users_link(directory).or_else(folder);
     existing.map_or(Ok(User::CALLER), |existing| of_file(&existing))
 }
 

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
+use mles_common::internal::Vital;
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
 use mles_server::config::Settings;
@@ -58,7 +59,11 @@ impl Started {
             running
         });
         for acceptor in acceptors {
-            let task = own.clone().listen(acceptor, others.clone());
+            let listen = own.clone().listen(acceptor, others.clone());
+            let task = async {
+                let _vital = Vital::new();
+                listen.await;
+            };
             own.executor.spawn(task).detach();
         }
         Ok(Self {

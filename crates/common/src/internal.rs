@@ -6,6 +6,7 @@ use std::time::Duration;
 use socket2::SockRef;
 
 use crate::client::dial::{USER_TIMEOUT, set_user_timeout};
+pub use crate::io::panics::{PanicHandler, Vital, spawn_for_connection, with_panic_handler};
 pub use crate::websocket::write::{WAIT_PING, put_wait_ping};
 
 /// Ends a connection whose written bytes stay unacknowledged for the usual time plus `extra`. `None` leaves that to the

@@ -7,6 +7,7 @@ pub mod deadline;
 pub mod file;
 pub mod key;
 pub mod network;
+pub(crate) mod panics;
 pub mod random;
 pub mod socket;
 #[cfg(test)]

@@ -3,9 +3,10 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
+use mles_common::internal::{PanicHandler, Vital, with_panic_handler};
 use mles_common::io::thread::lock;
 use mles_server::Stop;
 use mles_server::config::Settings;
@@ -17,7 +18,8 @@ use crate::timers::sleep;
 /// A server with all features of `mles`: history file, HTTP API, chat page, push notifications, key file and peers.
 ///
 /// The server runs on its own threads, so it works beside any executor, or without one. It handles no signals, prints
-/// nothing, and never ends the process. It logs with the crate `tracing`.
+/// nothing, and never ends the process. It logs with the crate `tracing`. If one of its threads panics, the server stops,
+/// and [`failure`](Self::failure) says why.
 ///
 /// ```no_run
 /// use runtime_smol::host::Server;
@@ -43,6 +45,25 @@ pub struct Server {
     stop: Arc<Stop>,
     /// Gets a message when the shutdown is complete.
     ended: Mutex<Option<Receiver<()>>>,
+    failure: Arc<Failure>,
+}
+
+/// Stops the server after a panic on one of its threads.
+#[derive(Default)]
+struct Failure {
+    cause: OnceLock<String>,
+    stop: Mutex<Weak<Stop>>,
+}
+
+impl Failure {
+    fn handler(self: Arc<Self>) -> PanicHandler {
+        Arc::new(move |cause| {
+            tracing::error!("{cause}: stopping");
+            self.cause.get_or_init(|| cause);
+            let stop = lock(&self.stop).upgrade();
+            stop.inspect(|stop| stop.begin());
+        })
+    }
 }
 
 impl Server {
@@ -52,7 +73,11 @@ impl Server {
     /// # Errors
     /// An option is invalid, or the server can't start. The text has one line for each error.
     pub fn start(options: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, String> {
-        let server = mles_server::Server::embedded(load(options.into_iter().map(Into::into))?)?;
+        let settings = load(options.into_iter().map(Into::into))?;
+        let failure = Arc::<Failure>::default();
+        let on_panic = failure.clone().handler();
+        let prepare = || mles_server::Server::embedded(settings);
+        let server = with_panic_handler(on_panic.clone(), prepare)?;
         let (addresses, fingerprint, banner) = (
             server.addresses().to_vec(),
             server.fingerprint(),
@@ -60,6 +85,7 @@ impl Server {
         );
         let ((report_start, started), (report_end, ended)) = (channel(), channel());
         let run = move || {
+            let _vital = Vital::new();
             let started = match Started::new(server) {
                 Ok(started) => started,
                 Err(error) => return drop(report_start.send(Err(error))),
@@ -76,10 +102,16 @@ impl Server {
         };
         let thread = std::thread::Builder::new()
             .name("mles".to_owned())
-            .spawn(run);
+            .spawn(|| with_panic_handler(on_panic, run));
         thread.map_err(|error| format!("cannot start a thread: {error}"))?;
         let stop = started.recv().map_err(|_| PANICKED)??;
+        *lock(&failure.stop) = Arc::downgrade(&stop);
+        if let Some(cause) = failure.cause.get() {
+            stop.begin();
+            return Err(cause.clone());
+        }
         Ok(Self {
+            failure,
             addresses,
             fingerprint,
             banner,
@@ -106,11 +138,17 @@ impl Server {
         &self.banner
     }
 
+    /// Why the server has stopped by itself, if it has. Drop it, and start another one.
+    #[must_use]
+    pub fn failure(&self) -> Option<&str> {
+        self.failure.cause.get().map(String::as_str)
+    }
+
     /// Closes all sessions, completes the history file, and sends the notifications that wait. The call blocks until
     /// that is done and running downloads have ended, for at most 10 seconds. Dropping the server does the same.
     ///
     /// # Errors
-    /// The shutdown did not complete in time, or the server's thread has panicked. If the process exits now, the history
+    /// The shutdown did not complete in time, or one of the server's threads has panicked. If the process exits now, the history
     /// file may lack the latest messages.
     pub fn stop(self) -> Result<(), String> {
         self.stop_and_wait()
@@ -120,6 +158,9 @@ impl Server {
         self.stop.begin();
         let ended = lock(&self.ended).take();
         let waited = ended.map_or(Ok(()), |ended| ended.recv_timeout(STOP_TIMEOUT));
+        if let Some(cause) = self.failure() {
+            return Err(cause.to_owned());
+        }
         waited.map_err(|error| match error {
             RecvTimeoutError::Timeout => "the server did not stop within 10 seconds".to_owned(),
             RecvTimeoutError::Disconnected => PANICKED.to_owned(),

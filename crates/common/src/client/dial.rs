@@ -90,7 +90,7 @@ impl DialError {
                 Self::temporary(format!("{shown} does not speak TLS: check the port"))
             }
             None if is_disconnect(error.kind()) => Self::temporary(format!(
-                "{shown} hangs up before TLS: it may take no more connections from here (its --per-ip-limit), or not speak TLS"
+                "{shown} hangs up before TLS: it may take no more connections from here (its --per-ip-limit), or not speak TLS, or a firewall may reject a large TLS hello"
             )),
             Some(_) | None => Self::from_tcp(shown, error),
         }

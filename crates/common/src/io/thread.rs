@@ -4,7 +4,9 @@ use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{Builder, JoinHandle};
 
-/// Starts a thread, whose name begins with `mles-`.
+use super::panics::{self, Vital};
+
+/// Starts a thread, whose name begins with `mles-`. In a server, its panic ends that server.
 ///
 /// # Errors
 /// The system has no more threads.
@@ -14,7 +16,10 @@ pub fn spawn<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> io::Result<JoinHandle<T>> {
     let builder = Builder::new().name(format!("mles-{name}"));
-    builder.stack_size(stack).spawn(body)
+    builder.stack_size(stack).spawn(panics::inherit(move || {
+        let _vital = Vital::new();
+        body()
+    }))
 }
 
 /// Locks a value. It stays in use after a panic of another thread.

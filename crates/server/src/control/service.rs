@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use mles_common::io::thread::{SERVICE, lock, spawn};
+use mles_common::internal::spawn_for_connection;
+use mles_common::io::thread::lock;
 use mles_connection::accept::{Listener, Listening};
 
 use super::protocol::{LINE_MAX, NoLine, Reply, read_line, write_line};
@@ -106,7 +107,7 @@ impl Control {
                 serve(&stream, idle_max, &backend);
                 drop(place); // The place is free before the command sees the end.
             };
-            spawn("control", SERVICE, serve).map(drop)
+            spawn_for_connection("control", serve)
         })?;
         Ok(Self(Mutex::new(Some((file, listening)))))
     }

@@ -33,10 +33,11 @@ pub fn start(format: LogFormat, wish: Option<&OsStr>) -> io::Result<()> {
         .with_target(false) // The target would differ between runtimes.
         .with_ansi(false);
     let registry = tracing_subscriber::registry().with(filter.clone().unwrap_or_else(usual));
+    // A program that has set its own subscriber keeps it.
     match format {
-        LogFormat::Text => registry.with(lines).init(),
+        LogFormat::Text => _ = registry.with(lines).try_init(),
         LogFormat::Json => {
-            registry.with(lines.json().flatten_event(true)).init();
+            _ = registry.with(lines.json().flatten_event(true)).try_init();
             refusals::add_json_fields();
         }
     }

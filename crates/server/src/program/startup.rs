@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 
+use mles_common::internal::{PanicHandler, with_panic_handler};
 use mles_common::io::clock::Clock;
 use mles_common::io::random;
 use mles_connection::accept::Listener;
@@ -80,7 +81,9 @@ fn run_with_loader(
     // A process runs one server.
     let _ = LOADED.set((settings.clone(), load));
     let filter = std::env::var_os("RUST_LOG");
-    let logging = logging::start(settings.config.log_format, filter.as_deref());
+    let on_panic: PanicHandler = Arc::new(exit_after_panic);
+    let start_log = || logging::start(settings.config.log_format, filter.as_deref());
+    let logging = with_panic_handler(on_panic.clone(), start_log);
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
     let unused = setup::unused_config_warning(&settings, &env);
     for warning in unused
@@ -89,7 +92,7 @@ fn run_with_loader(
     {
         tracing::warn!("{warning}");
     }
-    let ended = logging.and_then(|()| server(settings));
+    let ended = logging.and_then(|()| with_panic_handler(on_panic, || server(settings)));
     logging::flush();
     match ended.and_then(|()| handover::execute_if_planned()) {
         Ok(()) => ExitCode::SUCCESS,
@@ -99,6 +102,13 @@ fn run_with_loader(
             ExitCode::FAILURE
         }
     }
+}
+
+/// A server without one of its threads would look healthy, so its service manager must restart it.
+fn exit_after_panic(failure: String) {
+    tracing::error!("{failure}: exiting");
+    logging::flush();
+    std::process::exit(101);
 }
 
 /// The settings that [`run`] has loaded, and how. Empty in a host that makes its own.

@@ -43,6 +43,8 @@ export class Alarms {
     return this.#enqueue(async () => {
       const shown = await this.#shown();
       if (shown.some((alarm) => idOf(alarm) === id)) return;
+      // An urgent alarm is the last to make room.
+      shown.sort((a, b) => Number(!!a.requireInteraction) - Number(!!b.requireInteraction));
       for (const old of shown.slice(0, 1 - ALARMS_MAX)) this.#close(old);
       const options = {
         body,

@@ -50,13 +50,15 @@ async function replace(title, options) {
  * An alarm has its message's id and its channel as the tag, so that no other message replaces it (N2.7). An open page uses the same
  * tag (alarms.js), and may have made the sound already. The tag of an update also contains the id that it `replaces`.
  */
-async function showAlarm(title, options, isReplaced) {
+async function showAlarm(heading, options, isReplaced, isUntitledEnd) {
   let shown = [];
   try {
     shown = (await self.registration.getNotifications()).filter(({ tag, data }) => data === options.data && tag !== data && ID.test(tag.split('\n')[0]));
   } catch { /* the new notification matters more */ }
   const others = shown.filter(({ tag }) => tag !== options.tag).sort((a, b) => (a.timestamp ?? 0) - (b.timestamp ?? 0));
-  const surplus = others.filter((old) => !isReplaced(old)).slice(0, 1 - ALARMS_MAX);
+  // An urgent alarm is the last to make room.
+  const surplus = others.filter((old) => !isReplaced(old)).sort((a, b) => !!a.requireInteraction - !!b.requireInteraction).slice(0, 1 - ALARMS_MAX);
+  const title = isUntitledEnd && others.find(isReplaced)?.title || heading;
   for (const old of [...others.filter(isReplaced), ...surplus]) old.close();
   return replace(title, { ...options, renotify: false, silent: options.silent || others.length < shown.length });
 }
@@ -73,14 +75,16 @@ async function show({ channel = '', subscription, ...told }) {
   const { name = '', uid, title, text, count, id, priority, replaces } = await isPlain(channel) ? { ...told, name: channel } : {};
   const [written, verb] = typeof text === 'string' ? [wordsOf(uid, text), REFERENCE.exec(text)?.[1]] : [];
   const isRetraction = verb === 'takes back' && written === '';
-  const words = written || (isRetraction && texts.get('deleted')) || (title ? '' : texts.get('text'));
+  // The server names a cleared or deleted alert by its sequence ID, which means nothing to people.
+  const ending = replaces && !title && /^(Cleared|Deleted): [\w-]+$/.exec(written)?.[1];
+  const words = ending || written || (isRetraction && texts.get('deleted')) || (title ? '' : texts.get('text'));
   const heading = `${tame(name) || 'Mles'}${count > 1 ? ` (${count})` : ''}${title ? `: ${tame(title)}` : ''}`;
   const body = [uid !== undefined && tame(uid), words].filter(Boolean).join(': ');
   if ((['high', 'urgent'].includes(priority) || ID.test(replaces)) && ID.test(id)) {
     // Anybody can name any id, so only an alarm of the same sender is replaced.
     const isReplaced = (old) => old.tag.split('\n').includes(replaces) && old.body.split(': ')[0] === tame(uid);
     const [tag, silent] = [[id, channel, replaces].filter(Boolean).join('\n'), ['min', 'low'].includes(priority)];
-    return showAlarm(heading, { body, tag, silent, data: channel, requireInteraction: priority === 'urgent' }, isReplaced);
+    return showAlarm(heading, { body, tag, silent, data: channel, requireInteraction: priority === 'urgent' }, isReplaced, Boolean(ending));
   }
   return replace(heading, {
     body,

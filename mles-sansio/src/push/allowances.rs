@@ -3,8 +3,9 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::Preview;
 use super::message::Shown;
+use super::{ALARM_SLOTS, Preview};
+use crate::alert::Priority;
 use crate::api::{Instant, Name};
 
 /// An allowance grows by one alarm in this time, up to `BURST`.
@@ -24,7 +25,8 @@ pub(super) struct Allowances {
 struct Allowance {
     /// When it is complete again.
     full_at: Instant,
-    waiting: Option<Shown>,
+    /// Oldest first.
+    waiting: Vec<Shown>,
 }
 
 impl Allowance {
@@ -33,11 +35,27 @@ impl Allowance {
         Instant::from_micros(self.full_at.as_micros().saturating_sub(ahead))
     }
 
+    fn add(&mut self, alarm: Shown) {
+        let new = &alarm.preview;
+        // The end of one alarm never displaces another alarm.
+        if !new.is_alarm() && !self.waiting.is_empty() {
+            return;
+        }
+        let displaces_urgent = new.priority == Priority::Urgent && new.replaces.is_none();
+        self.waiting
+            .retain(|old| old.preview.priority == Priority::Urgent && !displaces_urgent);
+        if self.waiting.len() < ALARM_SLOTS.into() {
+            self.waiting.push(alarm);
+        }
+    }
+
     fn take(&mut self, now: Instant, is_forced: bool) -> Option<Shown> {
         let is_ready = is_forced || self.ready_at() <= now; // N2.7
-        let alarm = self.waiting.take_if(|_| is_ready)?;
+        if !is_ready || self.waiting.is_empty() {
+            return None;
+        }
         self.full_at = self.full_at.max(now) + INTERVAL;
-        Some(alarm)
+        Some(self.waiting.remove(0))
     }
 }
 
@@ -45,31 +63,34 @@ impl Allowances {
     /// Returns the alarm if its sender's allowance covers it. Otherwise the alarm waits.
     pub(super) fn admit(&mut self, now: Instant, sender: &str, alarm: Shown) -> Option<Shown> {
         self.senders
-            .retain(|(_, it)| it.full_at > now || it.waiting.is_some());
+            .retain(|(_, it)| it.full_at > now || !it.waiting.is_empty());
         let mut known = self.senders.iter().position(|(it, _)| **it == *sender);
         if known.is_none() && self.senders.len() < SENDERS_MAX {
             known = Some(self.senders.len());
             self.senders.push((sender.into(), Allowance::default()));
         }
         let allowance = known.map_or(&mut self.shared, |at| &mut self.senders[at].1);
-        // The end of one alarm never displaces another alarm.
-        if alarm.preview.is_alarm() || allowance.waiting.is_none() {
-            allowance.waiting = Some(alarm);
-        }
+        allowance.add(alarm);
         allowance.take(now, false)
     }
 
     /// Takes the waiting alarms that are due, or all of them.
     pub(super) fn take_due(&mut self, now: Instant, takes_all: bool) -> Vec<Shown> {
         self.all()
-            .filter_map(|it| it.take(now, takes_all))
+            .flat_map(|it| core::iter::from_fn(move || it.take(now, takes_all)))
             .collect()
     }
 
     /// When the next waiting alarm is due.
     pub(super) fn next_due(&mut self) -> Option<Instant> {
-        let waiting = self.all().filter(|it| it.waiting.is_some());
+        let waiting = self.all().filter(|it| !it.waiting.is_empty());
         waiting.map(|it| it.ready_at()).min()
+    }
+
+    /// Whether no version of the alert that a message updates has left yet.
+    pub(super) fn holds_first_version(&mut self, update: &Preview) -> bool {
+        let mut waiting = self.all().flat_map(|allowance| &allowance.waiting);
+        waiting.any(|alarm| alarm.preview.replaces.is_none() && update.updates(&alarm.preview))
     }
 
     /// Drops waiting alarms.
@@ -77,7 +98,7 @@ impl Allowances {
         for allowance in self.all() {
             allowance
                 .waiting
-                .take_if(|alarm| is_obsolete(&alarm.preview));
+                .retain(|alarm| !is_obsolete(&alarm.preview));
         }
     }
 

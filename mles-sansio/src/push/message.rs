@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::Preview;
 use crate::Arc;
-use crate::alert::sequence::Version;
+use crate::alert::sequence::{State, Version};
 use crate::alert::{self, Alert, Captioned, Priority, Reaction};
 use crate::api::{Entry, Kind};
 
@@ -36,6 +36,8 @@ pub(super) struct Shown {
 pub(super) struct Message {
     pub(super) shown: Shown,
     pub(super) manner: Manner,
+    /// Whether it resolves, clears or deletes the alert that it updates.
+    pub(super) is_end: bool,
     /// The text or the caption after the sender's name. Its middle may be missing.
     text: String,
 }
@@ -64,6 +66,9 @@ impl Message {
             Priority::Default if is_text && Reaction::parse(&text).is_some() => Manner::Silent, // N2.6
             Priority::Default => Manner::Ordinary,
         };
+        let is_end = update
+            .as_ref()
+            .is_some_and(|update| update.state != State::Open);
         let body = if alert.is_plain() { &text } else { alert.text };
         let start = name.chars().chain(body.chars()).take(PREVIEW_CHARS);
         let preview = Preview {
@@ -79,6 +84,7 @@ impl Message {
         Self {
             shown,
             manner,
+            is_end,
             text,
         }
     }

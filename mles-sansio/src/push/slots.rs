@@ -2,15 +2,20 @@
 
 use alloc::vec::Vec;
 
+use super::message::Shown;
 use super::{ALARM_SLOTS, Preview};
-use crate::Arc;
+use crate::alert::Priority;
+
+/// An urgent alarm keeps its slot for this long, in microseconds. Without a limit, old ones would
+/// leave all other alarms a single slot.
+const PROTECTED: u64 = 24 * 60 * 60 * 1_000_000;
 
 #[derive(Clone, Default, Hash)]
 pub(super) struct Slots {
     /// The number of the slot that is used first.
     first: u8,
     /// The slots in use with their latest notifications, oldest first.
-    used: Vec<(u8, Arc<Preview>)>,
+    used: Vec<(u8, Shown)>,
 }
 
 impl Slots {
@@ -24,15 +29,21 @@ impl Slots {
 
     /// Whether a message calms an alarm that the devices have got.
     pub(super) fn is_calmed_by(&self, message: &Preview) -> bool {
-        let mut alarms = self.used.iter().filter(|(_, sent)| sent.is_alarm());
-        !message.is_alarm() && alarms.any(|(_, alarm)| message.updates(alarm))
+        let mut sent = self.used.iter().map(|(_, sent)| &sent.preview);
+        !message.is_alarm() && sent.any(|alarm| alarm.is_alarm() && message.updates(alarm))
     }
 
-    /// An update takes the slot of its alarm. Another message takes a free slot, or the oldest one.
-    pub(super) fn take(&mut self, message: &Arc<Preview>) -> u8 {
+    /// An update takes the slot of its alarm. Another message takes a free slot, or else the oldest
+    /// one without a recent urgent alarm, or else the oldest one.
+    pub(super) fn take(&mut self, message: &Shown) -> u8 {
         let count = self.used.len() as u8;
-        let updated = self.used.iter().position(|(_, sent)| message.updates(sent));
-        let slot = match updated.or((count == ALARM_SLOTS).then_some(0)) {
+        let sent = || self.used.iter().map(|(_, sent)| sent);
+        let may_yield = |sent: &Shown| {
+            sent.preview.priority < Priority::Urgent || sent.ts + PROTECTED < message.ts
+        };
+        let updated = sent().position(|sent| message.preview.updates(&sent.preview));
+        let displaced = (count == ALARM_SLOTS).then(|| sent().position(may_yield).unwrap_or(0));
+        let slot = match updated.or(displaced) {
             Some(index) => self.used.remove(index).0,
             None => (self.first + count) % ALARM_SLOTS,
         };

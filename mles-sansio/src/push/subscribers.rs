@@ -238,6 +238,9 @@ impl Subscribers {
             return;
         }
         let message = Message::read(it);
+        if message.is_end {
+            self.end_alert(cx, group, &message.shown.preview); // N2.6
+        }
         match message.manner {
             Manner::Silent => {}
             Manner::Alarm => self.accept_alarm(cx.now.mono, group, message.shown),

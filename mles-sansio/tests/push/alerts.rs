@@ -167,3 +167,77 @@ fn the_end_of_an_alarm_takes_its_slot_and_needs_no_allowance() {
     host.wait(MINUTE);
     assert_eq!(host.take(), ["phone room nas: down (1)"]);
 }
+
+/// The id of the newest message.
+fn newest(host: &Host) -> mles_sansio::EntryId {
+    host.world.node.history("room").last().unwrap().id()
+}
+
+/// N2.7
+#[test]
+fn a_waiting_urgent_alarm_yields_neither_to_a_lower_priority_nor_to_an_update() {
+    let mut host = host();
+    let hub = host.join("hub", "room", "", &Value::Null);
+    (0..10).for_each(|_| host.event(text(hub, "garage (tags sid~g) (priority high)")));
+    let garage = newest(&host);
+    host.take();
+    for message in [
+        "smoke (priority urgent)".to_owned(),
+        "door (priority high)".to_owned(),
+        format!("garage 2 (tags sid~g) (priority urgent) (corrects {garage})"),
+    ] {
+        host.event(text(hub, &message));
+    }
+    for expected in ["phone room hub: smoke (1)", "phone room hub: garage 2 (1)"] {
+        host.wait(MINUTE);
+        assert_eq!(host.take(), [expected]);
+    }
+}
+
+/// N2.7
+#[test]
+fn high_alarms_do_not_take_the_slot_of_an_urgent_one() {
+    let mut host = host();
+    let mut slots = (0..13).map(|count| {
+        let priority = if count == 0 { "urgent" } else { "high" };
+        let sender = host.join(&format!("s{count}"), "room", "", &Value::Null);
+        host.event(text(sender, &format!("x (priority {priority})")));
+        match &host.last[..] {
+            [Output::Notify(sent)] => sent.alarm_slot,
+            other => panic!("{other:?}"),
+        }
+    });
+    let urgent = slots.next().unwrap();
+    assert!(slots.all(|slot| slot != urgent));
+}
+
+/// N2.6
+#[test]
+fn a_waiting_notification_ends_with_its_alert() {
+    let mut host = host();
+    let hub = host.join("hub", "room", "", &Value::Null);
+    let open_and_delete = |host: &mut Host, hub: u64, markers: &str, flags: &str| {
+        host.event(text(hub, &format!("open (tags sid~g){markers}")));
+        let id = newest(host);
+        let end = format!("x (tags sid~g,sid~:deleted{flags}) (priority min) (corrects {id})");
+        host.event(text(hub, &end));
+    };
+    host.event(text(hub, "washer"));
+    (0..10).for_each(|_| host.event(text(hub, "x (priority high)")));
+    host.take();
+    open_and_delete(&mut host, hub, "", "");
+    open_and_delete(&mut host, hub, " (priority high)", ",sid~:calmed");
+    host.wait(DAY);
+    assert_eq!(host.take(), NOTHING);
+
+    let hub = host.join("hub", "room", "", &Value::Null);
+    host.event(text(hub, "one"));
+    host.event(text(hub, "two"));
+    open_and_delete(&mut host, hub, "", "");
+    open_and_delete(&mut host, hub, "", "");
+    host.wait(MINUTE);
+    assert_eq!(
+        host.take(),
+        ["phone room hub: one (2)", "phone room hub: two (3)"]
+    );
+}

@@ -4,6 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use super::Subscribers;
+use crate::alert::Priority;
 use crate::api::limits::BATCH;
 use crate::api::{GroupId, Instant, Name};
 use crate::context::Context;
@@ -57,9 +58,14 @@ impl Subscribers {
         let Some(audience) = self.audiences.get_mut(&group) else {
             return;
         };
+        let is_unknown = audience.allowances.holds_first_version(&alarm.preview);
         audience
             .allowances
             .cancel(|waiting| alarm.preview.updates(waiting));
+        // N2.7: no device has an alarm that this quiet update could end.
+        if is_unknown && alarm.preview.priority < Priority::Default {
+            return self.start_alarms(group, Vec::new());
+        }
         // N2.7: the allowance for an alarm also covers its end.
         if audience.slots.is_calmed_by(&alarm.preview) {
             return self.start_alarms(group, Vec::from([alarm]));
@@ -78,7 +84,7 @@ impl Subscribers {
             let sender = person(&alarm.preview.uid);
             let others = audience.people.iter().filter(|(it, _)| ***it != *sender); // N2.7
             let endpoints = others.flat_map(|(_, it)| it).cloned().collect();
-            let slot = audience.slots.take(&alarm.preview);
+            let slot = audience.slots.take(&alarm);
             self.alarms.sending.push_back(Sending {
                 group,
                 alarm,

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::{Device, Subscribers};
 use crate::api::GroupId;
-use crate::history::IdRange;
+use crate::push::Preview;
 use crate::push::audience::{Audience, person};
 use crate::push::message::{Message, Shown};
 
@@ -37,11 +37,11 @@ impl Device {
     }
 
     /// Removes deleted messages from its mentions.
-    pub(super) fn delete_mentions(&mut self, range: IdRange) {
+    pub(super) fn delete_mentions(&mut self, is_gone: &dyn Fn(&Preview) -> bool) {
         let Some(Mentions { count, latest }) = &mut self.mentions else {
             return;
         };
-        let is_deleted = |it: &Shown| range.contains(it.preview.id);
+        let is_deleted = |it: &Shown| is_gone(&it.preview);
         let deleted_among_newest = |count: u64| {
             let newest = (0..count).zip(latest.iter().rev());
             newest.filter(|(_, it)| is_deleted(it)).count() as u64

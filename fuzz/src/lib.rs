@@ -22,5 +22,6 @@ pub mod secrets;
 pub mod services;
 #[cfg(feature = "stores")]
 pub mod state_files;
+pub mod tls;
 pub mod v1_frames;
 pub mod values;

@@ -113,6 +113,11 @@ fn node_reaches_every_feature() {
 }
 
 #[test]
+fn tls() {
+    replay("tls", fuzz::tls::Run::check);
+}
+
+#[test]
 fn link() {
     replay("link", fuzz::link::Run::check);
 }

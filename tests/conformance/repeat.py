@@ -11,6 +11,7 @@ import json
 import os
 import random
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -20,6 +21,8 @@ from pathlib import Path
 # How long the proxy holds each chunk, in seconds, and how many chunks it holds.
 DELAY = 0.02
 CHUNKS_MAX = 16
+# The kernel's buffers could grow until they hide a slow reader from the server.
+SOCKET_BUFFER = 256 << 10
 
 
 async def forward(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
@@ -50,6 +53,9 @@ async def forward(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> N
 async def start_proxy(port: int) -> asyncio.Server:
     async def relay(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         far_reader, far_writer = await asyncio.open_connection("127.0.0.1", port)
+        for end in (writer, far_writer):
+            for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
+                end.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, option, SOCKET_BUFFER)
         await asyncio.gather(forward(reader, far_writer), forward(far_reader, writer), return_exceptions=True)
         writer.close()
         far_writer.close()

@@ -51,7 +51,12 @@ impl Site {
         let (tcp, _) = self.listener.accept().unwrap();
         tcp.set_read_timeout(Some(DEADLINE)).unwrap();
         let key = PrivateKeyDer::from_pem_slice(self.certificate.key.as_bytes()).unwrap();
-        let config = ServerConfig::builder_with_provider(Arc::new(classical_provider()))
+
+        // Old servers follow the client's order, but this version of rustls would prefer P-384.
+        let mut provider = classical_provider();
+        let is_p384 = |name| name == rustls::NamedGroup::secp384r1;
+        provider.kx_groups.retain(|group| !is_p384(group.name()));
+        let config = ServerConfig::builder_with_provider(Arc::new(provider))
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_no_client_auth()

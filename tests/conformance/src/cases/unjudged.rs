@@ -1,6 +1,8 @@
 //! Clauses that have no case, and why.
 
 const STAMPS: &str = "only a restart shows whether a server has stamps";
+const WEBHOOKS: &str =
+    "no client depends on it, so the tester checks only a simple webhook, in Q3.12";
 const CLOCKS: &str = "the tester cannot set the server's clock";
 const REPAIR_TIMES: &str =
     "a server chooses its own pauses between comparisons, which can last a day";
@@ -145,6 +147,11 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V6.6", STAMPS),
     ("Z3.5", STAMPS),
     ("Z3.6", STAMPS),
+    ("Z3.7", STAMPS),
+    ("Q3.13", WEBHOOKS),
+    ("Q3.14", WEBHOOKS),
+    ("Q3.15", WEBHOOKS),
+    ("Q3.16", WEBHOOKS),
     ("V9.9", "the tester cannot make a server a replica"),
     ("V9.10", REPAIR_TIMES),
     ("V9.11", REPAIR_TIMES),

@@ -119,7 +119,9 @@ mod tests {
             r#"A1.4/minus | auth "-b\"7" (a minus sign) is refused: closed | nothing within 4.1 s"#,
             "A2.5/4001 | a wrong auth is refused: closed with 4001 | nothing within 4.0 s",
         ]);
-        let expected = [("A2.5/4001".to_owned(), 2), ("H1.2/array".to_owned(), 1)];
+        // The failures of A1.4 block only *complete*, so they must not hide behind that of A2.5.
+        let expected = [("A2.5/4001", 0), ("H1.2/array", 1), ("A1.4/plus", 1)];
+        let expected = expected.map(|(name, others)| (name.to_owned(), others));
         assert_eq!(causes, expected, "the lower goal comes first");
     }
 

@@ -95,3 +95,22 @@ fn the_list_contains_every_clause_without_markdown_links() {
     }
     assert!(!list.contains("]("));
 }
+
+#[test]
+fn a_server_without_tls_gets_a_verdict_that_says_so() {
+    let plain = format!("127.0.0.1:{}", black_box::unused_port());
+    let _server = Launch::new(&STD)
+        .args(&[format!("--listen-plain={plain}")])
+        .start();
+    let tester = Tester::without_tls(plain);
+    let said = tester.run("--goal original --json report");
+    said.exits(0).has("original without TLS");
+    assert_eq!(tester.report()["not_tested"][0], "TLS");
+
+    tester.run("--only T1.1 --only T2.3 --json report").exits(0);
+    let skipped = tester.cases_with("status", "skip");
+    assert!(
+        skipped.iter().any(|case| case.starts_with("T1.1")),
+        "{skipped:?}"
+    );
+}

@@ -91,6 +91,9 @@ fn above_the_own_max(test: &mut ServerTest) -> Judged {
     let (max, time) = own_max(&link)?;
     let name = link.name();
     link.say(&name)?;
+
+    // A pong would become a part of the unfinished frame.
+    link.session.answers_pings = false;
     let frame = head(0x82, max + 1, Length::Shortest, true);
     link.session
         .send_bytes(&frame, "the head of a binary frame longer than `max` says")?;

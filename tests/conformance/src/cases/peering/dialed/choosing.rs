@@ -30,20 +30,28 @@ fn goes_on(dialer: &mut DialerTest, code: Option<u16>) -> Judged {
         Some(code) => upstream.refuse(code)?,
         None => upstream.session.vanish(),
     }
-    for which in [1, 2, 0] {
+
+    let mut which = 1;
+    for _ in 0..3 {
         let deadline = Instant::now() + dialer.patience() + Duration::from_secs(2);
+        let mut after_probe = None;
         let came = loop {
             let dial = dialer.dial(deadline.saturating_duration_since(Instant::now()))?;
             let came = dial.which;
             let (link, handshake) = dialer.greeted(dial)?;
             link.refuse(4004)?;
-            // It may have begun to probe the others (G1.1): a probe does not count as a dial.
             if !is_probe(&handshake) {
                 break came;
             }
+
+            // A probe (G1.1) was under way when the link ended. Its refusal may advance the position too.
+            after_probe = Some((came + 1) % 3);
         };
+
         let expected = format!("the server dials peer {which}");
-        holds(came == which, expected, format!("it dials peer {came}"))?;
+        let is_next = came == which || after_probe == Some(came);
+        holds(is_next, expected, format!("it dials peer {came}"))?;
+        which = (came + 1) % 3;
     }
     Ok(())
 }

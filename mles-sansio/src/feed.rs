@@ -10,7 +10,7 @@
 //! assert!(list.matches("house.pump") && !list.matches("garden.shed"));
 //! ```
 
-mod cursor;
+pub(crate) mod cursor;
 mod frames;
 mod list;
 mod scope;

@@ -164,6 +164,7 @@ pub enum Output {
     /// Remove these messages from the store and the archive, and store the deletion itself.
     Deleted(Box<Deletion>),
     /// Messages of another server will never arrive. Store that, and log it (V5.3).
+    /// A loss with an empty channel name concerns all channels (V8.3).
     Hole {
         /// The newest of the missing messages.
         loss: Box<Loss>,

@@ -296,9 +296,11 @@ pub mod internal {
         pub use crate::node::ext::repair::protections;
     }
     pub use crate::api::parse_stored_sent;
+    pub use crate::feed::cursor::dated_cursor;
     pub use crate::history::view::{
         Coverage, Found, Page, PageRequest, Queries, Resumption, View, Visitor,
     };
+    pub use crate::node::ext::publish::may_write;
     pub use crate::node::released::refusal_without_rules;
     pub use crate::wire::query::{compose_query, described_name};
     pub use crate::wire::repair_frame::fuzz as fuzz_repair_frame;

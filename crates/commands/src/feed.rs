@@ -141,11 +141,7 @@ impl<W: Write> Printer<W> {
                 let payload = &message.frame.payload;
                 write!(self.out, "{}: ", show::one_line(channel))?;
                 match self.is_terminal {
-                    true => write!(
-                        self.out,
-                        "{}",
-                        show::escape_controls(&String::from_utf8_lossy(payload))
-                    )?,
+                    true => write!(self.out, "{}", show::text(payload))?,
                     false => self.out.write_all(payload)?,
                 }
                 writeln!(self.out)

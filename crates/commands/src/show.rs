@@ -5,7 +5,9 @@ use mles_client::Envelope;
 use mles_common::client::chat::{self, Names};
 use mles_connection::internal::{Content, Layout, Line};
 use mles_sansio::Kind;
+use mles_sansio::alert::{Alert, Priority};
 use mles_sansio::client::{Age, Delivery};
+use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
 pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
 
 use crate::channel_names::spell;
@@ -26,6 +28,34 @@ pub(crate) fn name(name: &str) -> String {
         true => name.to_owned(),
         false => spell(name),
     }
+}
+
+/// A text for people. An alert's sequence ID and its reference to an earlier version are left out.
+pub(crate) fn without_sequence(text: &str) -> String {
+    let alert = Alert::parse(text);
+    let Some((version, start)) = Version::of(&alert).zip(text.rfind(" (tags ")) else {
+        return text.to_owned();
+    };
+
+    let mut shown = text[..start].to_owned();
+    let tags = Vec::from_iter(alert.tags().filter(|tag| !tag.starts_with(TAG_PREFIX)));
+    if !tags.is_empty() {
+        shown += &format!(" (tags {})", tags.join(","));
+    }
+    if alert.priority != Priority::Default {
+        shown += &format!(" (priority {})", alert.priority);
+    }
+    shown
+        + match version.state {
+            State::Resolved => " (resolved)",
+            State::Open if version.first.is_some() => " (updated)",
+            State::Open | State::Cleared | State::Deleted => "",
+        }
+}
+
+/// A payload as a terminal shows it.
+pub(crate) fn text(payload: &[u8]) -> String {
+    escape_controls(&without_sequence(&String::from_utf8_lossy(payload))).to_string()
 }
 
 /// A message as a line of JSON. With `names`, a name in front of a text has its own field.
@@ -77,6 +107,16 @@ pub(crate) fn timestamp(ts: u64) -> Option<Timestamp> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn people_see_no_sequence_id() {
+        let update =
+            "**A**\nup (tags ok,sid~a,sid~:resolved) (priority low) (corrects 4f1c09ab77e2.8)";
+        let expected = "**A**\nup (tags ok) (priority low) (resolved)";
+        assert_eq!(without_sequence(update), expected);
+        assert_eq!(without_sequence("down (tags sid~a)"), "down");
+        assert_eq!(without_sequence("down (tags a)"), "down (tags a)");
+    }
 
     #[test]
     fn names_are_told_apart() {

@@ -237,10 +237,7 @@ impl<W: Write> Subscribe<W> {
                 let names = self.history.as_ref().map(|history| &history.names);
                 out.write_all(show::json(delivery, envelope, names).as_bytes())
             }
-            Format::Lines if self.terminal => {
-                let text = String::from_utf8_lossy(payload);
-                writeln!(out, "{}", show::escape_controls(&text))
-            }
+            Format::Lines if self.terminal => writeln!(out, "{}", show::text(payload)),
             Format::Lines => {
                 out.write_all(payload)?;
                 out.write_all(b"\n")

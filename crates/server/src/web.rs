@@ -21,8 +21,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use crate::config::Config;
+use mles_common::internal::spawn_for_connection;
 use mles_common::io::deadline::DeadlineStream;
-use mles_common::io::thread::SERVICE;
 use mles_connection::admission::proxies::Proxies as TrustedProxies;
 use mles_connection::admission::{Accepted, Admission, AdmittedConnection};
 use mles_connection::http::{self, Health};
@@ -148,7 +148,7 @@ impl Web {
                 Err(error) => tracing::debug!("web connection failed: {error}"),
             }
         };
-        if let Err(error) = mles_common::io::thread::spawn("web", SERVICE, serve) {
+        if let Err(error) = spawn_for_connection("web", serve) {
             tracing::warn!("no thread for a web request: {error}; the connection is closed");
         }
     }
@@ -252,7 +252,7 @@ pub fn spawn(body: impl FnOnce() + Send + 'static) -> io::Result<()> {
         give_way();
         body();
     };
-    mles_common::io::thread::spawn("web", SERVICE, body).map(drop)
+    spawn_for_connection("web", body)
 }
 
 /// Lowers the priority of this thread, so that downloads do not delay messages. On Linux each thread has its own.

@@ -150,7 +150,7 @@ fn hash(text: &str) -> String {
     format!("{:016x}", SipHasher24::new().hash(text.as_bytes()))
 }
 
-/// Links a new version to the latest one of the same sender (Q3.12).
+/// Links a new version to the latest one of the same sender (Q3.16).
 #[derive(Debug)]
 pub struct Search {
     version: Version,

@@ -1,11 +1,8 @@
 //! Correction of dates that a wrong clock has given (spec: S2.5).
 
-use alloc::collections::BTreeSet;
-
 use super::Channel;
-use super::channels::Channels;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{GroupId, Name, NodeId, Now};
+use crate::api::{Name, Now};
 
 /// New dates for messages that a wrong clock has dated, in the same order (S2.5). All times are in
 /// microseconds.
@@ -31,23 +28,6 @@ impl DateCorrection {
         }
         let date = ts.saturating_sub(self.ahead);
         date.min(self.latest_right).max(self.floor)
-    }
-}
-
-impl Channels {
-    /// The origins that have an entry or a loss after a date.
-    pub(crate) fn origins_after(&self, date: u64) -> BTreeSet<NodeId> {
-        let histories = self
-            .iter_from(GroupId(0))
-            .map(|(_, channel)| &channel.history);
-        let dates = histories.flat_map(|history| {
-            let entries = history.iter().map(|record| (record.origin, record.ts));
-            entries.chain(history.losses.iter().map(|mark| (mark.origin, mark.ts)))
-        });
-        dates
-            .filter(|(_, ts)| *ts > date)
-            .map(|(origin, _)| origin)
-            .collect()
     }
 }
 

@@ -8,7 +8,7 @@ use crate::Arc;
 use crate::api::{GroupId, Now, Output};
 use crate::channel::DateCorrection;
 use crate::history::protection::Profile;
-use crate::history::{self, Retention, Retentions, TrustedTime};
+use crate::history::{self, Retention, Retentions};
 
 /// What the runtime has enabled of [`history`], and what this run has seen that matters to it.
 #[derive(Clone, Debug, Default)]
@@ -103,19 +103,24 @@ impl Context {
         }
     }
 
-    /// Keeps a correction from moving the messages of this run before its start (V8.3).
-    pub(crate) fn limit_backdating(&self, correction: &mut DateCorrection) {
-        if let Some(calendar) = &self.calendar
-            && let Some(floor) = calendar.floor_of_run(self.now)
-        {
-            correction.floor = correction.floor.max(floor);
+    /// Adds what the node knows about its clock's error to the correction of one channel (V8.3).
+    pub(crate) fn refine_correction(&self, correction: &mut DateCorrection) {
+        let Some(calendar) = &self.calendar else {
+            return;
+        };
+        let floor = calendar.floor_of_run(self.now).unwrap_or(0);
+        correction.floor = correction.floor.max(floor);
+        if let Some(doubt) = calendar.doubt {
+            correction.ahead = correction.ahead.max(doubt.lead);
+            correction.floor = correction.floor.max(doubt.since);
         }
     }
 
     /// The operator or a peer confirms the clock (V8.4).
     pub(crate) fn trust_clock(&mut self) {
         if let Some(calendar) = &mut self.calendar {
-            calendar.trust(self.now, TrustedTime::at(self.now.unix));
+            calendar.latest = calendar.latest.max(self.channels.latest_date);
+            calendar.confirm(self.now);
         }
     }
 

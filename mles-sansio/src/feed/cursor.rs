@@ -7,7 +7,7 @@ use siphasher::sip::SipHasher24;
 
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{Entry, EntryId};
-use crate::history::stamps::STAMP_MAX;
+use crate::history::stamps::{SKEW_MAX, STAMP_MAX};
 
 const DIGITS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const BASE: u64 = DIGITS.len() as u64;
@@ -29,6 +29,15 @@ impl Cursor {
     #[must_use]
     pub fn of(channel: &str, id: EntryId, ts: u64) -> Self {
         let mut hasher = SipHasher24::new_with_keys(id.server, 0);
+        hasher.write(channel.as_bytes());
+        let hash = Self::tag(hasher.finish());
+        Self { ts, hash }
+    }
+
+    /// The cursor of a late message by its date. Only a server that has given the message this
+    /// stamp can reproduce it.
+    pub(crate) fn of_late(channel: &str, id: EntryId, ts: u64, stamp: u64) -> Self {
+        let mut hasher = SipHasher24::new_with_keys(id.server, stamp);
         hasher.write(channel.as_bytes());
         let hash = Self::tag(hasher.finish());
         Self { ts, hash }
@@ -84,13 +93,27 @@ impl Cursor {
     /// Whether this server or another one can have given this cursor to an entry.
     pub(crate) fn names(self, channel: &str, entry: &Entry, stamp: u64) -> bool {
         let is_at = |time| self.is_of(channel, entry.id(), time);
-        self.run().is_some() && self.ts() == stamp || is_at(entry.ts) || is_at(stamp)
+        let is_late = self.run().is_some() && self.ts() == stamp
+            || self == Self::of_late(channel, entry.id(), entry.ts, stamp);
+        is_late || is_at(entry.ts) || is_at(stamp)
     }
 
     /// Whether it is the cursor of this message.
     pub(crate) fn is_of(self, channel: &str, id: EntryId, ts: u64) -> bool {
         self.ts == ts && self == Self::of(channel, id, ts)
     }
+}
+
+/// The cursor of a message for a reader that gets no notices, and drops no repeats (Z3.7).
+///
+/// Another server can place a late message only by its date. The server that has given the stamp
+/// needs the message for that, and otherwise repeats what has overtaken it.
+#[must_use]
+pub fn dated_cursor(cursor: Cursor, channel: &str, id: EntryId, ts: u64) -> Cursor {
+    if cursor.run().is_some() && cursor.ts().abs_diff(ts) <= SKEW_MAX {
+        return Cursor::of_late(channel, id, ts, cursor.ts());
+    }
+    cursor
 }
 
 impl fmt::Display for Cursor {

@@ -38,6 +38,18 @@ impl TrustedTime {
     }
 }
 
+/// An earlier run's clock has jumped ahead, and this run's clock is back at the time before the jump.
+/// Either the jump was an error, or this clock has not been set yet (V8.3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Doubt {
+    /// The trusted time before the jump.
+    pub(crate) since: u64,
+    /// The latest stored date.
+    pub(crate) until: u64,
+    /// The size of the jump.
+    pub(crate) lead: u64,
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calendar {
     /// `None` if there is no evidence either way. The node then changes no date by itself.
@@ -47,7 +59,7 @@ pub(crate) struct Calendar {
     observed_at: Instant,
     /// Both clocks at the start of this run.
     started: Option<Now>,
-    /// The latest date that the archive contains, or that the clock has shown or would show with an earlier run's error.
+    /// The latest date that the archive contains, or that the clock has shown.
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
@@ -55,13 +67,11 @@ pub(crate) struct Calendar {
     pub(crate) newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
-    /// The dates of this run's first and last entry, or 0.
-    first_given: u64,
+    /// The latest date that the clock has shown in this run.
+    shown: u64,
+    /// The date of this run's last entry, or 0.
     last_given: u64,
-    /// Whether the clock has jumped ahead in this run, or a date has stayed far ahead of it.
-    pub(crate) is_disturbed: bool,
-    /// Whether the store has supplied a date far ahead of the clock since the last correction.
-    pub(crate) has_restored_ahead: bool,
+    pub(crate) doubt: Option<Doubt>,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -76,13 +86,15 @@ impl Calendar {
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
-        self.has_restored_ahead |= is_ahead(newest, now);
-        // V8.3: wrong dates can be much older than this run, and only the stored lead shows their age. A lead also includes
-        // downtime, but that is short if the clock agrees with the stored date.
-        if let Some(stored) = stored.filter(|_| self.trusted.is_none() && is_ahead(newest, now))
-            && (1..=AHEAD_MAX).contains(&now.unix.saturating_sub(stored.date))
+        self.shown = self.shown.max(now.unix);
+        if let Some(stored) = stored.filter(|_| is_unexplained)
+            && now.unix.abs_diff(stored.date) <= AHEAD_MAX
         {
-            self.latest = self.latest.max(now.unix.saturating_add(stored.lead));
+            self.doubt = Some(Doubt {
+                since: stored.date,
+                until: newest,
+                lead: stored.lead,
+            });
         }
         let known_floor = self.floor;
         // Without a stored message, the clock cannot be wrong about anything.
@@ -124,6 +136,21 @@ impl Calendar {
         (self.trusted, self.observed_at, self.stored_at) = (Some(time), now.mono, None);
     }
 
+    /// The operator or a peer confirms the clock (V8.4).
+    pub(crate) fn confirm(&mut self, now: Now) {
+        // The stored dates can be much older than this run, and only the lead shows their age.
+        let lead = self.doubt.map_or(0, |doubt| doubt.lead);
+        self.latest = self.latest.max(now.unix.saturating_add(lead));
+        self.shown = self.latest;
+        self.trust(now, TrustedTime::at(now.unix));
+    }
+
+    /// The least that the clock has been ahead of the trusted time since its jump, or 0.
+    #[inline]
+    pub(crate) fn least_error(&self) -> u64 {
+        self.trusted.map_or(0, |trusted| trusted.lead)
+    }
+
     /// Lets time pass (V8.1).
     #[inline]
     pub(crate) fn observe(&mut self, now: Now) {
@@ -131,12 +158,13 @@ impl Calendar {
             .mono
             .micros_since(core::mem::replace(&mut self.observed_at, now.mono));
         self.latest = self.latest.max(now.unix);
+        self.shown = self.shown.max(now.unix);
+        self.doubt.take_if(|doubt| !is_ahead(doubt.until, now));
         let Some(trusted) = self.trusted.as_mut().filter(|_| elapsed > 0) else {
             return;
         };
         trusted.date += elapsed.min(now.unix.saturating_sub(trusted.date));
         let lead = now.unix.saturating_sub(trusted.date);
-        self.is_disturbed |= lead > AHEAD_MAX;
         if lead <= AHEAD_MAX {
             *trusted = TrustedTime::at(trusted.date + lead);
             self.floor = trusted.date;
@@ -185,9 +213,12 @@ impl Calendar {
     /// Whether this date is wrong, rather than the clock (V8.3).
     #[inline]
     pub(crate) fn is_wrong(&self, date: u64, now: Now) -> bool {
-        // After downtime, the trusted time lags, and a clock that is later may still be behind.
+        // After downtime, the trusted time lags. A clock that agrees with it may be just as far
+        // behind, unless it has shown the stored dates and was then set back.
         let is_sure = |trusted: TrustedTime| {
-            now.unix <= trusted.date.saturating_add(AHEAD_MAX) || !is_ahead(self.restored, now)
+            !is_ahead(self.restored, now)
+                || now.unix <= trusted.date.saturating_add(AHEAD_MAX)
+                    && self.restored <= self.shown.saturating_add(SECOND)
         };
         is_ahead(date, now)
             && self.trusted.is_some_and(is_sure)
@@ -195,14 +226,12 @@ impl Calendar {
             && now.unix >= EARLIEST
     }
 
-    /// No date is ahead of the clock any longer. If the wrong dates are from a store that was read after this run's
-    /// first entry, returns the time just before that entry (V8.3).
-    pub(crate) fn note_correction(&mut self, now: Now) -> Option<u64> {
-        (self.latest, self.restored) = (now.unix, self.restored.min(now.unix));
+    /// No date is ahead of the clock any longer.
+    pub(crate) fn note_correction(&mut self, now: Now) {
+        (self.latest, self.shown) = (now.unix, now.unix);
+        self.restored = self.restored.min(now.unix);
+        self.doubt = None;
         self.has_corrected = true;
-        let is_of_store = core::mem::take(&mut self.has_restored_ahead) && !self.is_disturbed;
-        let before_run = self.first_given.checked_sub(1);
-        before_run.filter(|date| is_of_store && *date < now.unix)
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than
@@ -219,9 +248,6 @@ impl Calendar {
         } else {
             date
         };
-        if self.first_given == 0 {
-            self.first_given = date;
-        }
         self.last_given
     }
 
@@ -278,11 +304,14 @@ mod tests {
 
     /// V8.3
     #[test]
-    fn dates_of_earlier_runs_change_only_if_the_clock_agrees_with_the_trusted_time() {
-        let (mut calendar, date) = (Calendar::default(), NOON + 500 * HOUR);
-        calendar.restore(at(0, 24), Some(TrustedTime::at(NOON)), date);
-        assert!(!calendar.is_wrong(date, at(0, 24)));
-        assert!(calendar.is_wrong(date, at(0, 0)));
+    fn dates_of_earlier_runs_change_only_if_the_clock_has_shown_them() {
+        let date = NOON + 500 * HOUR;
+        for (shown_at_start, is_wrong) in [(0, false), (24, false), (500, true)] {
+            let mut calendar = Calendar::default();
+            calendar.restore(at(0, shown_at_start), Some(TrustedTime::at(NOON)), date);
+            assert!(!calendar.is_wrong(date, at(0, 24)));
+            assert_eq!(calendar.is_wrong(date, at(0, 0)), is_wrong);
+        }
     }
 
     /// V8.1

@@ -24,6 +24,9 @@ const DATE_MAX: u64 = STAMP_MAX - (1 << 46);
 /// The next run starts at least this much later. It could reuse a stamp that is further ahead of the clock.
 const LEAD_MAX: u64 = 50_000;
 
+/// The clock of a peer can put the stamps of a server this far ahead of their dates.
+pub(crate) const SKEW_MAX: u64 = 10 * 60 * 1_000_000;
+
 const RUNS_MAX: usize = 256;
 const CHANGES_MAX: usize = 16_384;
 

@@ -1,13 +1,13 @@
 //! What the extensions add to the node.
 
-mod access;
+pub(super) mod access;
 pub(super) mod archive;
 pub(super) mod clock;
 pub(super) mod control;
 pub(super) mod deletion;
 mod entries;
 pub(super) mod feed;
-pub(super) mod publish;
+pub(crate) mod publish;
 pub(super) mod push;
 pub(crate) mod repair;
 pub(super) mod restore;

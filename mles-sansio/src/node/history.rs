@@ -113,7 +113,6 @@ impl Node {
         let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
             calendar.has_corrected || is_ahead(self.cx.channels.latest_date, now)
         });
-        let is_far_ahead = is_ahead(entry.ts, now);
         let (corrects_dates, mut is_raised) = (self.cx.calendar.is_some(), false);
         let restored = self.cx.channels.update(group, |channel| {
             // Another server with the same store may have corrected the date differently. The search is
@@ -166,7 +165,6 @@ impl Node {
         });
         if let Some(calendar) = &mut self.cx.calendar {
             calendar.has_corrected |= is_raised;
-            calendar.has_restored_ahead |= is_far_ahead;
         }
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);

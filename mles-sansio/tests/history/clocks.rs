@@ -1,10 +1,11 @@
 //! Wrong clocks (spec: V8).
 
-use mles_sansio::Output;
+use mles_sansio::access::Rights;
 use mles_sansio::history::{Deletion, IdRange, Input, TrustedTime};
+use mles_sansio::{DateCorrection, Output};
 use serde_json::json;
 
-use super::harness::{A, B, HOUR, Server, record};
+use super::harness::{A, B, HOUR, Server, caller, record, rule};
 use super::store::ROOM;
 use crate::common::START;
 
@@ -65,12 +66,12 @@ fn a_start_from_a_wrong_clock_hides_no_message() {
 /// V8.1
 #[test]
 fn a_damaged_file_does_not_replace_a_stored_trusted_time() {
-    let mut server = trusting(START);
+    let mut server = trusting(START + DAY);
     server.step(Input::RestoreTime {
         trusted: None,
         newest: START + 400 * DAY,
     });
-    assert_eq!(server.world.node.clock_lag(server.world.now), None);
+    assert!(server.post("m1")[0].ts >= START + DAY);
 }
 
 /// V8.1
@@ -136,7 +137,7 @@ fn the_operator_moves_no_message_before_the_run_that_accepted_it() {
     let mut server = after_two_clock_errors();
     server.step(Input::TrustClock { floor: 0 });
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
-    assert_eq!(server.replay(json!({"start": START})), "answer m1 m2");
+    assert_eq!(server.replay(json!({"start": START})), "answer+gap m1 m2");
 }
 
 /// V8.3, V8.4
@@ -145,7 +146,7 @@ fn a_peer_moves_no_message_before_the_run_that_accepted_it() {
     let mut server = after_two_clock_errors();
     server.joined_link(B);
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
-    assert_eq!(server.replay(json!({"start": START})), "answer m1 m2");
+    assert_eq!(server.replay(json!({"start": START})), "answer+gap m1 m2");
 }
 
 /// V8.3, V8.4
@@ -162,33 +163,85 @@ fn a_peers_old_message_keeps_its_age_if_the_error_was_constant() {
     server.world.now.unix -= 30 * DAY;
     server.step(Input::TrustClock { floor: 0 });
     let mut replay = |days| server.replay(json!({"start": START - days * DAY}));
-    assert_eq!([replay(8), replay(6)], ["answer a1", "answer"]);
+    assert_eq!([replay(8), replay(6)], ["answer+gap a1", "answer+gap"]);
 }
 
-/// V8.3
-#[test]
-fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
+/// The previous run's clock has jumped ahead by a day, and has dated `a1`. This clock is back.
+fn after_a_jump_in_an_earlier_run() -> Server {
     let mut server = Server::new(9);
     server.world.advance(HOUR / 2);
     let mut trusted = TrustedTime::at(START);
     trusted.lead = DAY;
-    let misdated = START + DAY + 7;
+    server.restore(record(A, 1, DAY + 7));
     server.step(Input::RestoreTime {
         trusted: Some(trusted),
-        newest: misdated,
+        newest: START + DAY + 7,
     });
-    assert_eq!(server.world.node.latest_date(), server.world.now.unix + DAY);
-    let started = server.world.now.unix;
+    server
+}
+
+fn correction(server: &Server) -> Option<&DateCorrection> {
+    server.outputs.iter().find_map(|output| match output {
+        Output::CorrectDates(correction) => Some(correction),
+        _ => None,
+    })
+}
+
+/// V8.3
+#[test]
+fn a_clock_that_has_just_started_changes_no_date() {
+    let mut server = after_a_jump_in_an_earlier_run();
     server.post("m1");
-    let delay = server.world.now.unix - started;
-    let corrected = server.outputs.iter().find_map(|output| {
-        let Output::CorrectDates(correction) = output else {
-            return None;
-        };
-        Some(correction.apply(misdated))
-    });
-    let plausible = START + 7..=START + 7 + delay;
-    assert!(plausible.contains(&corrected.unwrap()), "{corrected:?}");
+    assert!(server.world.node.clock_lag(server.world.now).is_some());
+    server.world.now.unix += DAY;
+    server.post("m2");
+    assert_eq!(correction(&server), None);
+    assert_eq!(server.world.node.clock_lag(server.world.now), None);
+}
+
+/// V8.3, V8.4
+#[test]
+fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    server.world.advance(5 * HOUR);
+    server.step(Input::TrustClock { floor: 0 });
+    let corrected = correction(&server).unwrap().apply(START + DAY + 7);
+    assert_eq!(corrected, START + 7);
+}
+
+/// V4.5, V8.3
+#[test]
+fn a_doubtful_date_reveals_no_message_to_a_later_key() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    let from = Some(server.world.now.unix);
+    let guest = rule("guest", Rights::Read, |rule| rule.from = from);
+    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
+    let readable = |server: &Server| {
+        let window = server.world.node.window(server.world.now, &caller("guest"));
+        window.unwrap().messages.len()
+    };
+    assert_eq!(readable(&server), 0);
+    server.step(Input::TrustClock { floor: 0 });
+    server.post("m1");
+    assert_eq!(readable(&server), 1);
+}
+
+/// V8.3
+#[test]
+fn only_an_error_that_has_changed_causes_a_gap_notice() {
+    for (second_jump, expected) in [(0, "answer m1 m2 m3"), (DAY, "answer+gap m2 m3")] {
+        let mut server = trusting(START);
+        server.world.now.unix += DAY;
+        server.post("m0");
+        server.world.advance(HOUR / 2);
+        let start = server.world.now.unix - DAY;
+        server.post("m1");
+        server.world.now.unix += second_jump;
+        server.post("m2");
+        server.world.now.unix -= DAY + second_jump;
+        server.post("m3");
+        assert_eq!(server.replay(json!({"start": start})), expected);
+    }
 }
 
 /// A server that could not read its file at the start, and has accepted `m1` since.
@@ -207,22 +260,6 @@ fn without_file() -> Server {
 fn time_of_file(newest: u64) -> Input {
     let trusted = Some(TrustedTime::at(START));
     Input::RestoreTime { trusted, newest }
-}
-
-/// V8.3
-#[test]
-fn wrong_dates_of_a_file_that_is_read_late_precede_this_run() {
-    let mut server = without_file();
-    let peer = server.joined_link(B);
-    server.forward(peer, &record(B, 1, server.world.now.unix - START));
-    server.step(time_of_file(START + 2 * DAY));
-    server.restore(record(A, 1, 5));
-    server.restore(record(A, 2, DAY));
-    server.post("m2");
-    server.restore(record(A, 3, 2 * DAY));
-    server.step(time_of_file(START + 2 * DAY));
-    server.post("m3");
-    assert_eq!(server.window(), "a1 a2 a3 m1 b1 m2 m3");
 }
 
 /// V8.3

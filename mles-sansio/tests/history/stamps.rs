@@ -2,6 +2,7 @@
 
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
+use mles_sansio::internal::dated_cursor;
 use mles_sansio::{NodeId, Record, Seed};
 use serde_json::{Value, json};
 
@@ -229,4 +230,23 @@ fn an_unknown_id_of_an_earlier_run_is_no_gap_if_the_store_accounts_for_that_run(
     let mut crashed = state(&first);
     crashed.is_outdated = true;
     assert!(has_gap(crashed, Some(1)));
+}
+
+/// Z3.7
+#[test]
+fn a_dated_cursor_repeats_nothing_on_either_server_and_loses_nothing() {
+    let [newer, late] = messages();
+    let mut home = start(9);
+    let cursor = forward(&mut home, &messages()).remove(1);
+    let cursor = Cursor::parse(cursor.as_str().unwrap()).unwrap();
+    let dated = json!(dated_cursor(cursor, ROOM, late.id(), late.ts).to_string());
+    assert_eq!(resume(&mut home, &dated).0, "");
+    let peer = home.joined_link(A);
+    home.forward(peer, &record(C, 1, 1_300_000));
+    assert_eq!(resume(&mut home, &dated).0, "c1");
+
+    // Another server cannot know that the reader has the newer message.
+    let mut other = start(9);
+    forward(&mut other, &[record(C, 1, 1_300_000), late, newer]);
+    assert_eq!(resume(&mut other, &dated).0, "a1");
 }

@@ -85,13 +85,20 @@ pub(super) fn messages(rows: &[MessageRow], is_json: bool) -> Result<ExitCode, S
             cell(&format!("{:.19}Z", it.time), NAME_WIDTH),
             who(it.who.as_deref()),
             cell(&it.uid, NAME_WIDTH),
-            cell(&it.payload.clone().unwrap_or_else(omitted), TEXT_WIDTH),
+            cell(
+                &it.payload.as_deref().map_or_else(omitted, in_one_line),
+                TEXT_WIDTH,
+            ),
         ]
     });
     print(table(
         ["ID", "TIME (UTC)", "WHO", "NAME", "TEXT"],
         rows.collect(),
     ))
+}
+
+fn in_one_line(text: &str) -> String {
+    Vec::from_iter(crate::show::without_sequence(text).lines()).join(" ")
 }
 
 /// It is never cut off, because the operator types it into the next command.

@@ -79,6 +79,11 @@ impl History {
             .is_some_and(|(queue, _)| flush(queue, channel, Duration::ZERO) == Progress::End)
     }
 
+    /// Present while the file awaits a correction of all later dates (V8.3).
+    fn latest_settled(&self) -> Option<u64> {
+        self.file.as_ref()?.0.latest_settled()
+    }
+
     /// Waits until the file is so far that the rest would be written within a second.
     ///
     /// # Errors

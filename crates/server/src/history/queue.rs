@@ -65,6 +65,8 @@ struct State {
     is_urgent: bool,
     /// Whether holes or new dates wait for the archive.
     has_archive_changes: bool,
+    /// Present while a correction of all later dates waits for the file.
+    latest_settled: Option<u64>,
     /// Whether the writer has to be woken.
     has_changed: bool,
     /// Whether the writer has taken messages since its last commit.
@@ -332,6 +334,9 @@ impl Queue {
         let now = self.machine.now();
         state.backlog.finish_turn(now, cost);
         state.has_archive_changes = state.waiting.changes.concerns_archive();
+        if state.waiting.changes.corrections.is_empty() {
+            state.latest_settled = None;
+        }
         state.is_writer_behind = false;
         state.group.end_transaction(now);
         self.announce_level(now, &mut state);
@@ -342,6 +347,11 @@ impl Queue {
         let now = self.machine.now();
         state.backlog.set_writer(now, writer);
         self.announce_level(now, &mut state);
+    }
+
+    /// The file has later dates that await their correction, unless this is `None`.
+    pub(crate) fn latest_settled(&self) -> Option<u64> {
+        lock(&self.state).latest_settled
     }
 
     /// The writer has found a hole by itself. Readers wait for its commit.
@@ -442,6 +452,8 @@ impl State {
                 self.backlog.retain(&channel, correct);
             }
             self.backlog.correct_missed(correction);
+            let settled = self.latest_settled.get_or_insert(u64::MAX);
+            *settled = correction.latest_right.min(*settled);
             self.last_listed = None; // The order of the history has changed.
         }
         for deletion in &changes.deletions {

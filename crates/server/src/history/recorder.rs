@@ -192,7 +192,7 @@ impl Recorder {
         {
             let changes = &mut writer.batch.changes;
             changes.add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));
-            if writer.retentions.kept(&loss.channel).is_some() {
+            if !loss.channel.is_empty() && writer.retentions.kept(&loss.channel).is_some() {
                 changes.holes.push(loss);
             }
         }

@@ -109,7 +109,10 @@ fn start_orders(
     let (sender, requests) = channel();
     let resolver = resolver.clone();
     let publish = move |identities| resolver.replace_after(own, identities);
-    let started = spawn(move || acme.run(publish, &requests));
+    let started = spawn(move || {
+        let _vital = mles_common::internal::Vital::new();
+        acme.run(publish, &requests);
+    });
     started.map_err(|error| format!("cannot start a thread for certificates: {error}"))?;
     Ok(sender)
 }

@@ -1,5 +1,6 @@
 //! Corrects the dates of all channels after the clock was ahead (spec: V8).
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -7,7 +8,11 @@ use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
 use crate::history::calendar::is_ahead;
+use crate::history::{self, Loss};
 use crate::node::Node;
+
+/// The error of a clock counts as constant if it varies by less, in microseconds.
+const DRIFT_MAX: u64 = 60 * 1_000_000;
 
 impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
@@ -38,48 +43,54 @@ impl Node {
             return;
         };
         let mut floor = calendar.raise_floor(cx.channels.latest_date);
+        let least_error = calendar.least_error();
         calendar.observe(cx.now);
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
-        let mut before_run = None;
         if is_wrong {
             floor = floor.max(calendar.floor_of_run(cx.now).unwrap_or(0));
-            before_run = calendar.note_correction(cx.now);
-        } else if is_ahead(latest, cx.now) {
-            calendar.is_disturbed = true;
+            calendar.note_correction(cx.now);
         }
         cx.store_time(false);
+
         if is_wrong {
-            self.correct_all_dates(latest, floor, before_run); // V8.3
+            let is_exact = latest - cx.now.unix <= least_error.saturating_add(DRIFT_MAX);
+            self.correct_all_dates(latest, floor, is_exact); // V8.3
         }
+        self.apply_doubt();
+    }
+
+    /// A message that gets too early a date can fall before the start of a reader (V8.3).
+    fn report_backdating(&mut self) {
+        let Now { mono, unix } = self.cx.now;
+        // No node has this origin, so no reader covers the loss.
+        let origin = NodeId(self.cx.node_id.0 ^ 1 << 127);
+        let loss = Loss::new(Name::default(), origin, mono.as_micros() + 1, unix);
+        self.restore_loss_of_all(&loss);
+        self.cx.emit_history(history::Output::Hole {
+            loss: Box::new(loss),
+            was_followed: false,
+        });
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, latest: u64, floor: u64, before_run: Option<u64>) {
+    fn correct_all_dates(&mut self, latest: u64, floor: u64, is_exact: bool) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        // A date that moves before this run has to follow only the right dates of its own origin.
-        let misdated = before_run.map(|_| cx.channels.origins_after(latest_right));
-        let precedes = |origin: NodeId, date: u64| {
-            date <= latest_right && misdated.as_ref().is_none_or(|it| it.contains(&origin))
-        };
-        let date_of_loss = |mark: &Mark| precedes(mark.origin, mark.ts).then_some(mark.ts.min(now));
+        let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
         let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
         let newest_right = newest_right.filter(|date| *date <= latest_right);
-        let mut floor = match before_run {
-            Some(date) => date.saturating_sub(1),
-            None => floor.min(now).max(newest_right.unwrap_or(0)),
-        };
+        let mut floor = floor.min(now).max(newest_right.unwrap_or(0));
         let mut groups = Vec::new();
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
             let history = &channel.history;
             floor = history
                 .iter()
-                .filter(|record| precedes(record.origin, record.ts))
                 .map(|record| record.ts)
+                .filter(|date| *date <= latest_right)
                 .chain(history.losses.iter().filter_map(date_of_loss))
                 .fold(floor, u64::max);
             groups.push(group);
@@ -91,7 +102,7 @@ impl Node {
         let correction = DateCorrection {
             channel: Name::default(),
             latest_right,
-            ahead: latest - before_run.unwrap_or(now),
+            ahead: latest - now,
             floor: latest_right.min(floor + 1),
         };
         for group in groups {
@@ -99,6 +110,9 @@ impl Node {
         }
         cx.channels.correct_own_dates(&correction);
         self.sessions.correct_dates(&correction, cx.now.unix);
-        cx.out.emit(Output::CorrectDates(correction));
+        if !is_exact {
+            self.report_backdating();
+        }
+        self.cx.out.emit(Output::CorrectDates(correction));
     }
 }

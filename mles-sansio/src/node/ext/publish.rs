@@ -9,6 +9,16 @@ use crate::node::deliver::Sender;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
 use crate::wire::header;
 
+/// Whether the holder of a key may write to any channel.
+#[must_use]
+pub fn may_write(node: &Node, now: Now, key: Option<&Key>) -> bool {
+    match (node.sessions.rules(), &node.cx.config.key) {
+        (Some(rules), _) => rules.allows_writing(key, now.unix),
+        (None, Some(shared)) => key.is_some_and(|key| key.digest() == shared.digest()),
+        (None, None) => true,
+    }
+}
+
 impl Node {
     /// Answers [`Input::Identify`](crate::Input::Identify) without a step, as it changes nothing.
     ///

@@ -220,7 +220,7 @@ impl Links {
     fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) {
         let channel = cx.channels.get(group).expect(EXISTS);
         let mut correction = channel.date_correction(cx.now);
-        cx.limit_backdating(&mut correction); // V8.3
+        cx.refine_correction(&mut correction); // V8.3
         self.correct_dates(cx, group, &correction); // S2.5
         cx.trust_clock(); // V8.4
         if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {

@@ -8,9 +8,7 @@ use crate::api::Record;
 use crate::context::Context;
 use crate::feed::{Cursor, Start};
 use crate::history::calendar::EARLIEST;
-
-/// The clock of a peer can put the stamps of another server this far ahead of their dates. In microseconds.
-const SKEW_MAX: u64 = 10 * 60 * 1_000_000;
+use crate::history::stamps::SKEW_MAX;
 
 /// Where a feed resumes, and whether that place is so uncertain that the feed needs a notice. A cursor from a wrong
 /// clock or from another product has no place (V8.5).
@@ -41,6 +39,11 @@ pub(super) fn locate(
             found.filter(|start| is_of_run || start.from == from && cx.config.store_history);
         return (exact.or(by_date), is_gone || !is_plausible);
     }
+    if found.is_none()
+        && let Some(place) = locate_late(cx, cursor, sources)
+    {
+        return place;
+    }
     let is_known = stamps.run_at(from).is_some();
     match found {
         Some(start) if start.from == from => (Some(start), !is_known),
@@ -51,6 +54,40 @@ pub(super) fn locate(
         }
         // This server would have given the message another cursor.
         Some(_) | None => (by_date, !is_known), // Z3.6
+    }
+}
+
+/// Places a cursor that can be the dated one of a late message (Z3.7).
+fn locate_late(
+    cx: &Context,
+    cursor: Cursor,
+    sources: &[Source<'_>],
+) -> Option<(Option<Start>, bool)> {
+    let date = cursor.ts();
+    let mut candidates = Vec::new();
+    for (channel, _) in sources {
+        for (_, stamp, record) in channel.history.messages_at(date) {
+            let (name, id) = (&*channel.name, record.id());
+            if cursor == Cursor::of_late(name, id, date, stamp) {
+                let start = Start {
+                    from: stamp,
+                    is_date: false,
+                    known: Vec::from([Cursor::of(name, id, stamp)]),
+                };
+                return Some((Some(start), cx.stamps.run_at(stamp).is_none()));
+            }
+            candidates.push(Cursor::of(name, id, date));
+        }
+    }
+
+    // A run that has failed can have given a date that this run's stamps have reached only later.
+    let doubted = cx.stamps.doubted;
+    if doubted > 0 && (doubted..=doubted + SKEW_MAX).contains(&date) {
+        return Some((Some(Start::after_stamp(doubted)), true));
+    }
+    match candidates[..] {
+        [portable] => Some(locate(cx, portable, sources)),
+        _ => None,
     }
 }
 

@@ -9,6 +9,9 @@ use super::{ask, messages, payloads};
 black_box::shared! {
     a_chat_message_becomes_a_title_and_a_text,
     another_document_loses_no_field,
+    fields_for_transport_are_not_published,
+    each_field_is_applied_on_each_route_or_causes_a_warning,
+    a_caller_without_a_key_cannot_send_a_large_body,
     a_preset_resolves_its_alert_on_both_routes,
     an_update_finds_its_alert_in_the_archive_after_a_restart,
     a_key_changes_only_its_own_alerts,
@@ -120,7 +123,6 @@ fn another_document_loses_no_field(binary: &Binary) {
     let server = Server::start(binary, "");
     let deep = format!(r#"{{"embeds":{}1{}}}"#, "[".repeat(2000), "]".repeat(2000));
     let bodies = [
-        r#"{"order":1,"attachments":[{"title":"a"}]}"#,
         r#"{"text":"hi","attachments":[{"name":"a.pdf","type":"pdf"}]}"#,
         r#"{"text":"hi","blocks":[{"height":7}]}"#,
         r#"{"text":"hi","blocks":7}"#,
@@ -141,6 +143,104 @@ fn another_document_loses_no_field(binary: &Binary) {
     }
 }
 
+/// Q3.13
+fn fields_for_transport_are_not_published(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let post = |body: &str| send(&server, "POST /mles/c/webhook", body);
+    for body in [
+        r#"{"token":"secret","channel":"ops","text":"Disk full"}"#,
+        r#"{"timeout":0,"text":"Disk full"}"#,
+        r#"{"content":"Disk full","embeds":[],"id":"7","rate_limit_retry":true}"#,
+        "token=secret&text=Disk+full",
+    ] {
+        let form = "Content-Type: application/x-www-form-urlencoded\r\n";
+        let (_, response) = ntfy(&server, "POST /mles/c/webhook", form, body.as_bytes());
+        assert_eq!(response.get("warning"), None, "{body}");
+        assert_eq!(payloads(&server, "/mles/c/messages?last=1"), ["Disk full"]);
+    }
+    for (body, named) in [
+        (
+            r#"{"order":1,"attachments":[{"title":"a"}]}"#,
+            "the field order is",
+        ),
+        (r#"{"id":7,"text":"hi"}"#, "the field id is"),
+        (r#"{"<\"b>":7,"text":"hi"}"#, "because a field is"),
+    ] {
+        let sent = post(body);
+        assert_eq!(sent.text, body);
+        assert!(sent.field("warning").contains(named), "{}", sent.response);
+    }
+}
+
+fn each_field_is_applied_on_each_route_or_causes_a_warning(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    // The option, the field in JSON, a value, and its trace in the message.
+    let fields = [
+        ("title", "title", "Smoke", "**Smoke**"),
+        ("priority", "priority", "urgent", "(priority urgent)"),
+        ("tags", "tags", "fire", "(tags fire)"),
+        ("click", "click", "https://h/", "(link https://h/)"),
+        ("sequence-id", "sequence_id", "s", "sid~s"),
+        ("attach", "attach", "https://h/a", "https://h/a"),
+    ];
+    let grafana = r#"{"status":"firing","title":"T","message":"m"}"#;
+    // For each field in turn, `a` means that the route applies it, and `w` that it warns.
+    #[rustfmt::skip]
+    let routes = [
+        ("POST /mles/c?", "m", "aaaaww"),
+        ("POST /mles/c/webhook?", "m", "aaaaaw"),
+        ("POST /mles/c/webhook?", r#"{"message":"m"}"#, "aaaaaw"),
+        ("POST /mles/c/webhook?", r#"{"text":"m"}"#, "aaaaaw"),
+        ("POST /mles/c/webhook?", r#"{"embeds":[{"description":"m"}]}"#, "aaaaaw"),
+        ("POST /mles/c/webhook?template=grafana&", grafana, "aaaaaw"),
+        ("POST /c?", "m", "aaaaaa"),
+        ("POST /c?template=grafana&", grafana, "aaaaaa"),
+        ("POST /?", r#"{"topic":"c","message":"m"}"#, "aaaaaa"),
+    ];
+    let outcome = |sent: Sent, trace: &str| match sent.response.get("warning") {
+        None if sent.text.contains(trace) => 'a',
+        Some(_) if !sent.text.contains(trace) => 'w',
+        _ => panic!("{trace}: {} {}", sent.text, sent.response),
+    };
+
+    for (request, body, expected) in routes {
+        let found = fields.map(|(option, _, value, trace)| {
+            outcome(
+                send(&server, &format!("{request}{option}={value}"), body),
+                trace,
+            )
+        });
+        assert_eq!(String::from_iter(found), expected, "{request} {body}");
+    }
+    for (request, expected) in [("POST /", "aaaaa"), ("POST /mles/c/webhook", "awwww")] {
+        let found = fields[..5].iter().map(|(_, field, value, trace)| {
+            let body = json!({"topic": "c", "message": "m", *field: value});
+            outcome(send(&server, request, &body.to_string()), trace)
+        });
+        assert_eq!(String::from_iter(found), expected, "{request}");
+    }
+}
+
+/// Q3.1: such a body would take its share of the memory for uploads.
+fn a_caller_without_a_key_cannot_send_a_large_body(binary: &Binary) {
+    let dir = TempDir::new();
+    let server = Server::start(binary, &with_keys(&dir));
+    for path in ["/", "/c", "/c/id", "/mles/c", "/mles/c/webhook"] {
+        for key in ["", "Authorization: Bearer wrong-0123456789abcdef\r\n"] {
+            let head =
+                format!("POST {path} HTTP/1.1\r\nHost: h\r\n{key}Content-Length: 900000\r\n\r\n");
+            let status = black_box::upgrade(&mut server.tls(), head.as_bytes()).status;
+            assert!([401, 403].contains(&status), "{path}: {status}");
+        }
+    }
+    let large = json!({"topic": "c", "message": "m".repeat(30_000)});
+    assert_eq!(
+        send(&server, "POST /", &large.to_string()).text.len(),
+        30_000
+    );
+}
+
+/// Q3.15
 fn a_preset_resolves_its_alert_on_both_routes(binary: &Binary) {
     for path in ["/c", "/mles/c/webhook"] {
         let server = Server::start(binary, "--ntfy");
@@ -225,6 +325,7 @@ fn an_update_finds_its_alert_in_the_archive_after_a_restart(binary: &Binary) {
     assert_eq!(send(&server, "POST /c/a", "3").text, "3 (tags sid~a)");
 }
 
+/// Q3.16
 fn a_key_changes_only_its_own_alerts(binary: &Binary) {
     let dir = TempDir::new();
     let server = Server::start(binary, &with_keys(&dir));

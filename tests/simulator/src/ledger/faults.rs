@@ -194,6 +194,14 @@ impl Ledger<'_> {
         self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
     }
 
+    /// Exception 3: a run does not correct dates that its own clock has never shown (V8.3).
+    pub(crate) fn note_start(&mut self, server: usize, now: Time) {
+        self.may_trust_wrong_clock |= self.steps.iter().any(|step| {
+            (step.action, step.target) == (Action::ClockAhead, server)
+                && step.at + step.lasts <= now
+        });
+    }
+
     pub(crate) fn note_start_with_wrong_clock(&mut self, server: usize, now: Time) {
         let may_lose_time = self.has_step(|action| {
             matches!(

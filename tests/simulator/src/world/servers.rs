@@ -179,6 +179,7 @@ impl World<'_> {
                 threads.clone(),
             )
         });
+        self.ledger.note_start(server, self.clock.now());
         if machine.has(|state| state.wrong_clock) {
             self.ledger
                 .note_start_with_wrong_clock(server, self.clock.now());

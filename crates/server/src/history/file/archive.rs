@@ -153,12 +153,15 @@ impl Archive {
             {
                 tables.add_new_hole(hole)?;
             }
-            if turn.has_unknown_hole {
-                let of_all = changes
-                    .losses
-                    .iter()
-                    .take_while(|((channel, _), _)| channel.is_empty());
-                tables.add_unknown_hole(of_all.map(|(_, (_, ts))| *ts).max())?;
+            let of_all = changes
+                .losses
+                .iter()
+                .take_while(|((channel, _), _)| channel.is_empty());
+            let unknown_until = of_all.map(|(_, (_, ts))| *ts).max();
+            // An inexact correction of dates comes with such a loss (V8.3).
+            let is_backdated = unknown_until.is_some() && !changes.corrections.is_empty();
+            if turn.has_unknown_hole || is_backdated {
+                tables.add_unknown_hole(unknown_until)?;
             }
             tables.insert_all(&messages)
         })

@@ -10,7 +10,6 @@ use mles_sansio::{EntryId, Name, Output, Record};
 
 use super::submission::COMMIT_TIMEOUT;
 use super::{Commit, History};
-use crate::history::base::changes::HOUR;
 use crate::history::base::unavailable::Unavailable;
 use crate::history::readers::{FileReader, Payload};
 
@@ -22,7 +21,7 @@ pub(crate) struct Reading<'a> {
     history: &'a History,
     pub(crate) caller: Caller,
     pub(crate) view: View<ChannelReader<'a>>,
-    /// Present while the file awaits a commit, which may correct all later dates (V8.3).
+    /// Present while the file awaits a correction of all later dates (V8.3).
     latest_settled: Option<u64>,
 }
 
@@ -78,14 +77,12 @@ impl History {
             // This step corrects dates if the clock has been set.
             let identity = thread.identify(reader.clone(), Rights::Read)?;
             thread.count_use(Ok(&identity));
-            let (node, now) = (thread.node(), thread.now());
-            let latest_date = node.latest_date().max(now.unix);
-            Ok((node.window(now, &reader)?, latest_date))
+            thread.node().window(thread.now(), &reader)
         });
-        let (window, latest_date) = answer.ok_or(Rejection::ShuttingDown)??;
+        let window = answer.ok_or(Rejection::ShuttingDown)??;
         let archive = self.archive(&channel);
         let awaits_commit = archive.is_some() && self.remote.is_none() && !self.flush(&channel);
-        let latest_settled = awaits_commit.then(|| latest_date.saturating_add(HOUR));
+        let latest_settled = self.latest_settled().filter(|_| awaits_commit);
         let coverage = match archive {
             Some(_) if self.remote.is_some() => Coverage::Remote,
             Some((keep, _)) if !awaits_commit && keep.keeps_older() => Coverage::Complete,
@@ -138,6 +135,11 @@ impl History {
     }
 }
 
+pub(super) fn awaits_correction() -> Unavailable {
+    let why = "it has dates in the future, whose correction waits for the disk";
+    Unavailable::Failed(why.to_owned())
+}
+
 impl Reading<'_> {
     /// Selects a page with at most `limit` bytes of payloads. Fails while the archive's dates await a correction,
     /// because pages would skip or repeat messages (V6.1).
@@ -145,8 +147,7 @@ impl Reading<'_> {
         if let Some(latest_settled) = self.latest_settled
             && self.newest_date()? > Some(latest_settled)
         {
-            let why = "it has dates in the future, whose correction waits for the disk";
-            return Err(Unavailable::Failed(why.to_owned()));
+            return Err(awaits_correction());
         }
         self.view.page_within(request, limit)
     }

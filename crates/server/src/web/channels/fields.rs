@@ -128,6 +128,11 @@ pub(super) fn option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
     })
 }
 
+/// The sequence ID of a request, or its template.
+pub(super) fn sequence_id(head: &Head<'_>) -> Option<Vec<u8>> {
+    option(head, &["sequence-id", "sid"])
+}
+
 /// Like [`option`], but a parameter must be in lower case, without a prefix.
 pub(super) fn exact_option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
     header(head, names).or_else(|| {

@@ -17,6 +17,7 @@ impl Form for Plain {
         let (mut declared, warnings) = (ContentType::of(head), &mut draft.warnings);
         warnings.extend(form::warning(declared.category, &draft.body));
         warnings.extend(Warning::for_unsupported_options(head));
+        warnings.extend(fields::sequence_id(head).map(|_| Warning::SequenceNeedsWebhook));
         draft.given = Given::read(warnings, |field| fields::option(head, &[field.name()]));
         if declared.category == Category::Multipart && !draft.given.is_empty() {
             draft.given = Given::default();

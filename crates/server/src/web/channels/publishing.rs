@@ -9,6 +9,7 @@ use mles_connection::incoming::Reservation;
 use mles_connection::json;
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
+use mles_sansio::internal::may_write;
 use mles_sansio::publish::Caller;
 use mles_sansio::{Frame, Kind, Name, header};
 
@@ -16,6 +17,7 @@ use super::content::{Content, Draft, Warning};
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
 use super::{Call, Channels, sequence, target, unless_rejected, uploads};
+use crate::control::NodeHandle;
 use crate::history::handle::submission::{COMMIT_TIMEOUT, Outcome};
 use crate::web::changed_link;
 use crate::web::message::{Request, Response};
@@ -122,7 +124,10 @@ impl Channels {
         self.uploads
             .check_length(head.content_length().unwrap_or(0))?;
         if caller.channel.is_empty() {
-            // The key cannot be checked yet, so the client gets little room and no extra time.
+            // The channel is not known yet, so the client gets little room and no extra time.
+            if uploads::is_worth_a_check(head) && !self.may_write(caller) {
+                self.identify(request.client, caller.clone(), Rights::Write)?;
+            }
             let mut json = (&mut request.body).take(JSON_MAX as u64 + 1);
             return self
                 .uploads
@@ -132,6 +137,12 @@ impl Channels {
         let _patience = Patience::for_body(head, &accepted.stream);
         self.uploads
             .read(request.body, head.content_length(), accepted, &self.inbox)
+    }
+
+    /// Whether the caller may write to any channel.
+    fn may_write(&self, caller: &Caller) -> bool {
+        let (node, key) = (NodeHandle::new(self.inbox.clone()), caller.key.clone());
+        node.inspect(move |node, now| may_write(node, now, key.as_ref())) == Ok(true)
     }
 
     /// Checks the key, and waits until the archive has room for a message of this length.

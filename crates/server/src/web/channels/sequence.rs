@@ -1,4 +1,4 @@
-//! Finds the alert that a request updates (spec: Q3.12).
+//! Finds the alert that a request updates (spec: Q3.16).
 //!
 //! The messages themselves are the only state, so an update also works after a restart, and on a peer.
 

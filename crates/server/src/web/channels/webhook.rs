@@ -40,7 +40,7 @@ impl Form for Webhook {
             .extend(Warning::for_unsupported_options(head).filter(is_ignored));
         let templates = Templates {
             of_field: &|field| fields::option(head, &[field.name()]),
-            sequence: fields::option(head, &["sequence-id", "sid"]).map(fields::decode_text),
+            sequence: fields::sequence_id(head).map(fields::decode_text),
             preset,
         };
         templates.fill(head, draft)
@@ -71,9 +71,12 @@ impl Templates<'_> {
         let is_text_guessed = preset.is_none()
             && template(Field::Message).is_none()
             && filler.default_text("message", &[]).is_empty();
-        let chat = json
+        let mut chat = json
             .filter(|_| is_text_guessed)
             .and_then(|json| ChatMessage::read(json, template(Field::Title).is_none()));
+        let unknown_field = chat
+            .take_if(|chat| chat.unknown_field.is_some())
+            .and_then(|chat| chat.unknown_field);
         draft.given = Given::read(&mut draft.warnings, |field| {
             let value = match (template(field), field) {
                 (Some(template), Field::Title | Field::Message) => {
@@ -112,6 +115,9 @@ impl Templates<'_> {
             draft.given.message.clear();
         }
         let warning = if !draft.given.message.is_empty() {
+            if preset.is_none() && template(Field::Message).is_none() {
+                draft.warnings.extend(self.unselected(&filler));
+            }
             json.is_none().then_some(Warning::BodyWasIgnored)
         } else if json.is_some() && draft.given.fields.has_title() {
             // The rest of the document can contain secrets.
@@ -120,7 +126,8 @@ impl Templates<'_> {
             draft.given.message = prefix(source, 2 * TEXT_MAX).to_owned();
             match (&document, json) {
                 (Document::Json(_), None) => Some(Warning::InvalidJson),
-                _ => filler.has_missed.then_some(Warning::NothingSelected),
+                _ if filler.has_missed => Some(Warning::NothingSelected),
+                _ => unknown_field.as_deref().map(Warning::unknown_field),
             }
         };
         draft.warnings.extend(warning);
@@ -128,6 +135,21 @@ impl Templates<'_> {
         let text = std::mem::take(&mut draft.given.message);
         draft.body = text.trim_start_matches('\u{feff}').into();
         Ok(())
+    }
+
+    /// Warns of the document's fields that would apply on another route, but need a pointer here.
+    fn unselected(&self, filler: &Filler<'_>) -> Vec<Warning> {
+        let has_template = |field| (self.of_field)(field).is_some();
+        let fields = [
+            ("priority", "priority", has_template(Field::Priority)),
+            ("tags", "tags", has_template(Field::Tags)),
+            ("click", "click", has_template(Field::Click)),
+            ("sequence_id", "sequence-id", self.sequence.is_some()),
+        ];
+        let ignored = fields.into_iter().filter(|(field, _, is_selected)| {
+            !is_selected && !filler.value(&format!("/{field}"), "").is_empty()
+        });
+        Vec::from_iter(ignored.map(|(field, option, _)| Warning::NotSelected { field, option }))
     }
 
     fn set_version(&self, preset: Option<&Preset>, filler: &Filler<'_>, draft: &mut Draft<'_>) {

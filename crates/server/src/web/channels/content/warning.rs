@@ -6,9 +6,9 @@ use mles_connection::http::Head;
 
 use crate::web::channels::fields::option;
 
-/// Why members may not see what the sender intended. A warning contains nothing that the client sent (X1.2), and no
+/// Why members may not see what the sender intended. A warning contains no value that the client sent (X1.2), and no
 /// character that JSON would have to escape.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::web::channels) enum Warning {
     NotUtf8,
     Utf16NotConverted,
@@ -31,6 +31,14 @@ pub(in crate::web::channels) enum Warning {
     NoRoomForFields,
     InvalidJson,
     NothingSelected,
+    /// The name of the field, or a description if that name is unusual.
+    UnknownField(String),
+    /// A field of a webhook's JSON, and the option that could select it.
+    NotSelected {
+        field: &'static str,
+        option: &'static str,
+    },
+    SequenceNeedsWebhook,
     PresetDoesNotFit,
     TooManyPointers,
     FileNameOfWebhook,
@@ -51,6 +59,14 @@ pub(in crate::web::channels) enum Warning {
 }
 
 impl Warning {
+    pub(in crate::web::channels) fn unknown_field(name: &str) -> Self {
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"_-".contains(&byte);
+        if (1..=32).contains(&name.len()) && name.bytes().all(is_plain) {
+            return Self::UnknownField(format!("the field {name}"));
+        }
+        Self::UnknownField("a field".to_owned())
+    }
+
     /// A warning for each header or query parameter that a notification service such as ntfy would have used.
     pub(in crate::web::channels) fn for_unsupported_options(
         head: &Head<'_>,
@@ -98,6 +114,17 @@ impl fmt::Display for Warning {
             Self::Unsupported(option) => {
                 return write!(f, "{option} was ignored: this server does not support it.");
             }
+            Self::UnknownField(field) => {
+                return write!(
+                    f,
+                    "The whole JSON was published, because {field} is not part of a message for Slack or Discord: \
+                     select the text with ?message=/FIELD."
+                );
+            }
+            Self::NotSelected { field, option } => {
+                return write!(f, "The field {field} was ignored: add ?{option}=/{field} to the address.");
+            }
+            Self::SequenceNeedsWebhook => "Sequence-ID was ignored: publish to /mles/CHANNEL/webhook.",
             Self::InvalidPriority => "Priority was ignored: use min, low, default, high or urgent.",
             Self::InvalidTags => {
                 "Tags was ignored: write tags in UTF-8, with commas between them, and without control characters."

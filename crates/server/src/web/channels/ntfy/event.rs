@@ -4,6 +4,7 @@ use mles_common::client::chat;
 use mles_connection::json;
 use mles_sansio::alert::{Alert, Priority, prefix};
 use mles_sansio::feed::Cursor;
+use mles_sansio::internal::dated_cursor;
 use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version, implicit_id, public_id};
 use mles_sansio::{EntryId, Kind};
 use serde_json::{Value, json};
@@ -73,7 +74,9 @@ impl Message<'_> {
         let implicit = implicit_id(self.topic, self.id, self.ts);
         let sequence = event["sequence_id"].as_str().unwrap_or(&implicit);
         event["sequence_id"] = public_id(sequence, self.uid).into();
-        event["id"] = self.cursor.to_string().into();
+        event["id"] = dated_cursor(self.cursor, self.topic, self.id, self.ts)
+            .to_string()
+            .into();
         event["time"] = (self.ts / 1_000_000).into();
         event["topic"] = self.topic.into();
         event

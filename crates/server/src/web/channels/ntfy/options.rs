@@ -127,7 +127,7 @@ impl<'a> Options<'a> {
     pub(super) fn sequence_id(&self) -> Option<String> {
         let given = self
             .in_json("sequence_id")
-            .or_else(|| fields::option(self.head, &["sequence-id", "sid"]));
+            .or_else(|| fields::sequence_id(self.head));
         given.map(decode_text)
     }
 

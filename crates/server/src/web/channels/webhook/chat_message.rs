@@ -1,4 +1,4 @@
-//! Finds the title and the text in a message for Slack or Discord (spec: Q3.12).
+//! Finds the title and the text in a message for Slack or Discord (spec: Q3.13).
 //!
 //! Attachments, embeds, blocks and the objects inside them are all *parts*. Their fields have
 //! similar names, so one reader serves them all.
@@ -23,6 +23,10 @@ const MESSAGE_OPTIONS: &str = "allowed_mentions applied_tags as_user avatar_url 
     flags icon_emoji icon_url link_names metadata mrkdwn parse poll props reply_broadcast response_type thread_name thread_ts \
     tts unfurl_links unfurl_media username wait";
 
+/// The fields with which senders and their libraries control the request. Nobody should read them.
+const TRANSPORT: &str =
+    "delete_original proxies rate_limit_retry replace_original thread_id timeout token";
+
 /// The fields of a part that only affect its look or its buttons. A message has a time of its own.
 const PART_OPTIONS: &str = "action_id attachment_type author_icon block_id border callback_id color confirm emoji \
     expand footer_icon icon_url indent inline mrkdwn_in proxy_icon_url proxy_url short style thumb_url \
@@ -44,6 +48,8 @@ const DEPTH_MAX: usize = 12;
 pub(super) struct ChatMessage {
     pub(super) title: String,
     pub(super) text: String,
+    /// The first field that makes the document other JSON after all.
+    pub(super) unknown_field: Option<String>,
 }
 
 impl ChatMessage {
@@ -59,9 +65,14 @@ impl ChatMessage {
             [text] => prefix(text.string()?.trim(), RESULT_MAX).to_owned(),
             _ => return None,
         };
-        if object.others(MESSAGE_OPTIONS).next().is_some() || !blocks.is_none_or(are_blocks) {
+        if !blocks.is_none_or(are_blocks) {
             return None;
         }
+        // A library for Discord sends the id of its webhook. Elsewhere, an id is content.
+        let is_transport =
+            |name: &str| is_listed(TRANSPORT, name) || name == "id" && embeds.is_some();
+        let mut others = object.others(MESSAGE_OPTIONS).map(|(name, _)| name);
+        let unknown_field = others.find(|name| !is_transport(name));
         let mut reader = Reader {
             wants_title,
             title: String::new(),
@@ -86,6 +97,7 @@ impl ChatMessage {
             let is_plain = parts.is_empty() && !lead.is_empty();
             return is_plain.then(|| Self {
                 text: lead,
+                unknown_field,
                 ..Self::default()
             });
         }
@@ -98,6 +110,7 @@ impl ChatMessage {
         (!is_empty).then_some(Self {
             title: reader.title,
             text,
+            unknown_field,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The pointers for well-known senders, under the names of ntfy's templates (spec: Q3.12).
+//! The pointers for well-known senders, under the names of ntfy's templates (spec: Q3.15).
 
 use mles_connection::http::Head;
 use mles_sansio::internal::sequence::State;

@@ -29,6 +29,7 @@ fn text_of(content: &Content) -> &str {
     str::from_utf8(&content.frame.payload).unwrap()
 }
 
+/// Q3.14
 #[test]
 fn pointers_select_the_title_and_the_text() {
     let alerts = r#"{"status":"firing","n":2,"a/b":null,"alerts":[{"host":"nas"},{"host":"pi"}]}"#;

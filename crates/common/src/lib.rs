@@ -13,5 +13,6 @@ pub mod http;
 #[doc(hidden)]
 pub mod internal;
 pub mod io;
+mod resemblance;
 pub mod tls;
 pub mod websocket;

@@ -305,9 +305,15 @@ pub fn built_in(
         "/healthz" if availability == Availability::ShuttingDown => Err(Refusal::ShuttingDown),
         "/healthz" => Ok(health.response()),
         "/push-key" => health.push_key().ok_or(Refusal::NotFound), // N1.5
+        _ if health.lacks_page => Ok(no_page()),
         _ => page::file(path).ok_or(Refusal::NotFound),
     };
     response.unwrap_or_else(Response::from)
+}
+
+fn no_page() -> Response {
+    let text = "This Mles server has no web page: connect a WebSocket.\n";
+    Response::uncached(404, "", "text/plain", text.to_owned())
 }
 
 /// Responds to a request on the metrics port. `metrics` returns the text.

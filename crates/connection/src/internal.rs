@@ -3,10 +3,76 @@
 use std::net::TcpStream;
 use std::sync::Arc;
 
+use mles_sansio::peering::wire::LINK_HEADER_MAX;
+use mles_sansio::{Output, control, history};
+
+pub use self::dial::{DIAL_TIMEOUT, DialHandshake};
+pub use self::woken::Woken;
 use crate::http::{Head, Health};
 pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use crate::incoming::{IncomingBudget, Reservation};
 pub use crate::json::line::{Content, Layout, Line, write_payload};
+use crate::pending::{Pending, Policy, Progress, Settings};
+use crate::transport::Socket;
+
+mod dial;
+mod woken;
+
+/// Whether an output only has to be passed to [`execute_output`](crate::connections::Connections::execute_output).
+/// A `Decision` and a `Close` go there too, but a server also counts them.
+#[inline]
+#[must_use]
+pub fn is_for_sessions(output: &Output) -> bool {
+    matches!(
+        output,
+        Output::Send { .. }
+            | Output::Broadcast { .. }
+            | Output::Replay { .. }
+            | Output::Join { .. }
+            | Output::Leave { .. }
+            | Output::Resume { .. }
+            | Output::Ping { .. }
+            | Output::Discard { .. }
+            | Output::History(history::Output::Pause(_) | history::Output::Unpause(_))
+            | Output::Control(control::Output::Pace(..))
+    )
+}
+
+/// Like [`Pending::ready`], for a socket that has its own TLS and a server that has no web server.
+pub fn ready_without_tls<S: Socket>(
+    pending: &mut Pending<S>,
+    health: &Health,
+    policy: &impl Policy,
+) -> Progress {
+    let settings = Settings {
+        tls: None,
+        health,
+        has_web: false,
+        has_channels: false,
+    };
+    pending.ready_with(settings, policy)
+}
+
+/// Describes a server that does not serve the chat page.
+#[must_use]
+pub fn without_page(mut health: Health) -> Health {
+    health.lacks_page = true;
+    health
+}
+
+/// Bytes for the outboxes of one of `threads` threads: its share of the global budget (L3.10).
+#[must_use]
+pub fn thread_budget(max_message: usize, threads: usize, has_links: bool) -> usize {
+    let messages = BUDGET_MESSAGES.div_ceil(threads).max(THREAD_MESSAGES_MIN);
+    // A link header may be larger than the largest message (F1.1).
+    let least = if has_links { LINK_HEADER_MAX } else { 0 };
+    max_message.max(least).saturating_mul(messages)
+}
+
+/// The budget in each direction, in messages of the maximum size (M4.6, L3.10).
+const BUDGET_MESSAGES: usize = 4;
+/// The minimum for each thread that the specification requires.
+const THREAD_MESSAGES_MIN: usize = 2;
 
 /// Lets `wants` choose the requests that go to the web server under
 /// [`has_channels`](crate::pending::AcceptConfig::has_channels). Only the first call counts.

@@ -46,6 +46,16 @@ impl AcceptConfig {
     }
 }
 
+/// The parts of an [`AcceptConfig`] that a [`Pending`] reads.
+#[derive(Clone, Copy)]
+pub(crate) struct Settings<'a> {
+    /// `None` if the socket has its own TLS.
+    pub(crate) tls: Option<&'a Arc<ServerConfig>>,
+    pub(crate) health: &'a Health,
+    pub(crate) has_web: bool,
+    pub(crate) has_channels: bool,
+}
+
 /// Decides about one connection.
 pub trait Policy {
     /// Applies the limits to the client that a trusted proxy has reported. Returns whether it may connect.
@@ -154,6 +164,16 @@ impl<S: Socket> Pending<S> {
 
     /// Does what is possible now. Call it when the socket is ready, and at the time that it has returned.
     pub fn ready(&mut self, config: &AcceptConfig, policy: &impl Policy) -> Progress {
+        let settings = Settings {
+            tls: Some(&config.tls),
+            health: &config.health,
+            has_web: config.has_web,
+            has_channels: config.has_channels,
+        };
+        self.ready_with(settings, policy)
+    }
+
+    pub(crate) fn ready_with(&mut self, config: Settings<'_>, policy: &impl Policy) -> Progress {
         loop {
             if Instant::now() >= self.deadline
                 && let Some(end) = self.time_out()
@@ -175,7 +195,7 @@ impl<S: Socket> Pending<S> {
     /// Does one step. Returns nothing if the next one can follow.
     fn advance(
         &mut self,
-        config: &AcceptConfig,
+        config: Settings<'_>,
         policy: &impl Policy,
     ) -> io::Result<Option<Progress>> {
         match &mut self.stage {
@@ -207,7 +227,7 @@ impl<S: Socket> Pending<S> {
     /// Processes the first bytes, which come at once.
     fn start(
         &mut self,
-        config: &AcceptConfig,
+        config: Settings<'_>,
         policy: &impl Policy,
     ) -> io::Result<Option<Progress>> {
         let mut buffer = [0; READ_SIZE];
@@ -231,16 +251,16 @@ impl<S: Socket> Pending<S> {
                 }
             }
         }
-        match received.first() {
-            None => return Err(ErrorKind::UnexpectedEof.into()),
-            Some(_) if !self.has_tls => {
+        match (received.first(), config.tls.filter(|_| self.has_tls)) {
+            (None, _) => return Err(ErrorKind::UnexpectedEof.into()),
+            (Some(_), None) => {
                 self.received = received.to_vec();
                 self.begin_request();
             }
-            Some(&first) if is_plain_http(first) => self.refuse(Refusal::PlainHttp),
-            Some(&first) if !may_be_tls(first) => return Err(io::Error::other("not TLS")),
-            Some(_) => {
-                self.transport.tls = Tls::Accepted(ServerTls::new(config.tls.clone())?);
+            (Some(&first), _) if is_plain_http(first) => self.refuse(Refusal::PlainHttp),
+            (Some(&first), _) if !may_be_tls(first) => return Err(io::Error::other("not TLS")),
+            (Some(_), Some(tls)) => {
+                self.transport.tls = Tls::Accepted(ServerTls::new(tls.clone())?);
                 self.stage = Stage::Handshake;
                 self.handshake(received, policy)?;
             }
@@ -270,7 +290,7 @@ impl<S: Socket> Pending<S> {
     /// Reads a part of a request, and answers it when its head is complete.
     fn request(
         &mut self,
-        config: &AcceptConfig,
+        config: Settings<'_>,
         policy: &impl Policy,
     ) -> io::Result<Option<Progress>> {
         if self.received.is_empty() {
@@ -286,7 +306,7 @@ impl<S: Socket> Pending<S> {
             &std::mem::take(&mut self.received),
             || policy.availability(),
             || policy.start_session(),
-            &config.health,
+            config.health,
         )?;
         self.head = head.head;
         match outcome {

@@ -1,6 +1,7 @@
 //! Passes inputs to the node, and each output to the part of the server that executes it.
 
 use mles_connection::admission::refusals;
+use mles_connection::internal::is_for_sessions;
 use mles_sansio::access::{Decision, Denial};
 use mles_sansio::internal::refusal_without_rules;
 use mles_sansio::{CloseReason, Closing, Event, Input, Instant, Notice, Now, Output, Role};
@@ -105,16 +106,7 @@ impl<'a> Driver<'a> {
         let mut decided = None;
         for output in self.node.step(now, input) {
             match output {
-                Output::Send { .. }
-                | Output::Broadcast { .. }
-                | Output::Replay { .. }
-                | Output::Join { .. }
-                | Output::Leave { .. }
-                | Output::Resume { .. }
-                | Output::Ping { .. }
-                | Output::Discard { .. }
-                | Output::History(history::Output::Pause(_) | history::Output::Unpause(_))
-                | Output::Control(control::Output::Pace(..)) => execute(output),
+                _ if is_for_sessions(&output) => execute(output),
                 Output::Store {
                     channel,
                     record,

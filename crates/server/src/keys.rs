@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 
+use mles_common::internal::fold_name;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
@@ -26,7 +27,6 @@ mod permissions;
 pub(crate) mod rate;
 mod reload;
 pub(crate) mod replace;
-mod resemblance;
 mod revoke;
 mod survey;
 
@@ -151,7 +151,7 @@ impl KeyList {
     #[must_use]
     pub fn rules(&self) -> Rules {
         Rules::new(self.numbered_rules().map(|(_, it)| it.clone()).collect())
-            .with_resemblance(resemblance::fold)
+            .with_resemblance(fold_name)
     }
 
     /// What is allowed, but probably not meant.
@@ -221,7 +221,7 @@ impl KeyList {
         let mut seen = HashMap::new();
         self.lines.iter().filter_map(move |(number, Line(rule))| {
             let name = rule.name.as_ref()?;
-            let (first, other) = *seen.entry(resemblance::fold(name)).or_insert((number, name));
+            let (first, other) = *seen.entry(fold_name(name)).or_insert((number, name));
             (other != name).then(|| format!(
                 "line {number}: the name looks the same as the name in line {first}, so readers can't tell them apart: change one of them"
             ))

@@ -1,63 +1,13 @@
-//! Asynchronous streams as sockets that do not block.
+//! The streams of a host.
 
-use std::io::{self, ErrorKind, IoSlice, Read, Write};
+use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use mles_connection::transport::Socket;
+pub(super) use mles_connection::internal::Woken;
 use smol::io::{AsyncRead, AsyncWrite};
 
 use crate::tasks::TaskSocket;
-
-/// A stream with the waker of its task.
-pub(crate) struct Woken<S> {
-    pub(super) stream: S,
-    waker: Waker,
-}
-
-impl<S: Unpin> Woken<S> {
-    pub(super) fn new(stream: S) -> Self {
-        let waker = Waker::noop().clone();
-        Self { stream, waker }
-    }
-
-    fn poll<T>(
-        &mut self,
-        poll: impl FnOnce(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<T>>,
-    ) -> io::Result<T> {
-        let mut cx = Context::from_waker(&self.waker);
-        match poll(Pin::new(&mut self.stream), &mut cx) {
-            Poll::Ready(result) => result,
-            Poll::Pending => Err(ErrorKind::WouldBlock.into()),
-        }
-    }
-}
-
-impl<S: AsyncRead + Unpin> Read for Woken<S> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.poll(|stream, cx| stream.poll_read(cx, buffer))
-    }
-}
-
-impl<S: AsyncWrite + Unpin> Write for Woken<S> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.poll(|stream, cx| stream.poll_write(cx, bytes))
-    }
-
-    fn write_vectored(&mut self, pieces: &[IoSlice<'_>]) -> io::Result<usize> {
-        self.poll(|stream, cx| stream.poll_write_vectored(cx, pieces))
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.poll(AsyncWrite::poll_flush)
-    }
-}
-
-impl<S: AsyncRead + AsyncWrite + Unpin> Socket for Woken<S> {
-    fn shut(&mut self) -> io::Result<()> {
-        self.poll(AsyncWrite::poll_close)
-    }
-}
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TaskSocket for Woken<S> {
     fn set_waker(&mut self, waker: &Waker) {

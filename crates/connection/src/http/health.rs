@@ -14,6 +14,8 @@ pub struct Health {
     peering: bool,
     /// Whether the server has a key file.
     pub(super) has_keys: bool,
+    /// Whether the server does not serve the chat page.
+    pub(crate) lacks_page: bool,
     links: AtomicU64,
     upstreams: AtomicU64,
     hops: AtomicU64,
@@ -130,7 +132,10 @@ impl Health {
                 .map(|number| number.load(Ordering::Relaxed));
             text += &format!("links={links} upstream={upstreams} hops={hops}\n");
         }
-        let fields = format!("Mles-Page: {}\r\n{}", *page::VERSION, self.fields);
+        let fields = match self.lacks_page {
+            true => self.fields.clone(),
+            false => format!("Mles-Page: {}\r\n{}", *page::VERSION, self.fields),
+        };
         Response::uncached(200, &fields, "text/plain", text)
     }
 }

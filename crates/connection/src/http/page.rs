@@ -4,9 +4,15 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::LazyLock;
 
 use bytes::Bytes;
+#[cfg(feature = "page")]
 use mles_page::internal::{FILES, INDEX};
 
 use super::Response;
+
+#[cfg(not(feature = "page"))]
+const FILES: &[(&str, &[u8])] = &[];
+#[cfg(not(feature = "page"))]
+const INDEX: &[u8] = b"";
 
 const HEADERS: &str = "Cache-Control: no-cache\r\n\
     X-Content-Type-Options: nosniff\r\n";

@@ -1,7 +1,7 @@
 //! The limits of sessions that follow from the settings.
 
+use mles_connection::internal::thread_budget;
 use mles_connection::outbound::SessionLimits;
-use mles_sansio::peering::wire::LINK_HEADER_MAX;
 
 use super::server::Config;
 
@@ -18,20 +18,9 @@ impl From<&Config> for SessionLimits {
 /// Bytes for the outboxes of one thread: its share of the global budget (L3.10). Each thread adds as many bytes to the
 /// budget for arriving messages, which all threads share (M4.6).
 pub fn budget(config: &Config) -> usize {
-    let together = BUDGET_MESSAGES.div_ceil(config.io_threads().into());
-    let together = together.max(THREAD_MESSAGES_MIN);
-    // A link header may be larger than the largest message (F1.1).
-    let least = match config.peering.is_on() {
-        true => LINK_HEADER_MAX,
-        false => 0,
-    };
-    config.max_message.max(least).saturating_mul(together)
+    let threads = config.io_threads().into();
+    thread_budget(config.max_message, threads, config.peering.is_on())
 }
-
-/// The budget in each direction, in messages of the maximum size (M4.6, L3.10).
-const BUDGET_MESSAGES: usize = 4;
-/// The minimum for each thread that the specification requires.
-const THREAD_MESSAGES_MIN: usize = 2;
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,7 @@
 
 use mles_sansio::access::Rule;
 
-use super::resemblance::fold;
+use mles_common::internal::fold_name as fold;
 
 /// The label and the bound name, in a form for comparisons.
 fn spellings(rule: &Rule) -> impl Iterator<Item = String> {

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mles_common::internal::fold_name;
 use mles_common::io::file::NamedFile;
 use mles_common::io::thread::lock;
 use mles_sansio::access::{Rule, Rules};
@@ -14,7 +15,7 @@ use mles_sansio::{Input, Key, Name};
 use super::counters::KeyCounters;
 use super::narrow::narrow;
 use super::survey::Survey;
-use super::{KeyList, about, diagnosis, first_mistake, read_text, resemblance};
+use super::{KeyList, about, diagnosis, first_mistake, read_text};
 use crate::inbox::Inbox;
 use crate::program::periodic::{self, Trigger};
 
@@ -164,10 +165,7 @@ impl KeysWatch {
                 let warning = format!(
                     "{mistake}; the previous keys stay in use, except for access that the file removes"
                 );
-                (
-                    Rules::new(rules).with_resemblance(resemblance::fold),
-                    vec![warning],
-                )
+                (Rules::new(rules).with_resemblance(fold_name), vec![warning])
             }
         };
         let rules = rules.with_private_channels(self.private_channels);

@@ -5,14 +5,11 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use mles_common::http::UpgradeRequest;
 use mles_common::io::address::Address;
-use mles_common::io::random;
 use mles_common::io::thread::lock;
 use mles_connection::admission::limits;
-use mles_sansio::{
-    Action, BridgeId, ConnId, DialFault, DialId, Event, Nonces, PeerId, Role, Source,
-};
+use mles_connection::internal::DialHandshake;
+use mles_sansio::{Action, BridgeId, ConnId, DialFault, DialId, Event, PeerId, Role, Source};
 use rustls::ClientConfig;
 
 use crate::config::Peering;
@@ -128,10 +125,7 @@ impl PeerRegistry {
 /// The client side of the handshake with a server.
 #[derive(Debug)]
 pub struct PeerHandshake {
-    target: DialTarget,
-    nonce: Option<u128>,
-    upgrade: UpgradeRequest,
-    live: bool,
+    upgrade: DialHandshake,
     /// The server to connect to.
     pub address: Address,
     /// Whether system certificates are accepted.
@@ -144,22 +138,20 @@ impl PeerHandshake {
     /// # Errors
     /// The server is unknown, or there are no random numbers.
     pub fn new(servers: &ServerDirectory, target: DialTarget) -> Result<Self, DialFailure> {
-        let (address, roots, nonce) = match target {
-            DialTarget::Peer(peer) => {
-                let nonce = random::nonce().map_err(|error| unreachable(error.to_string()))?;
-                (servers.peer(peer), SystemRoots::Fallback, Some(nonce))
-            }
+        let (address, roots) = match target {
+            DialTarget::Peer(peer) => (servers.peer(peer), SystemRoots::Fallback),
             // B1.3
-            DialTarget::Bridge(bridge, _) => {
-                (servers.bridge(bridge).cloned(), SystemRoots::Always, None)
-            }
+            DialTarget::Bridge(bridge, _) => (servers.bridge(bridge).cloned(), SystemRoots::Always),
         };
         let address = address.ok_or_else(|| unreachable("it is not known"))?;
+
+        let upgrade = match target {
+            DialTarget::Peer(peer) => DialHandshake::link(peer, &address)
+                .map_err(|error| unreachable(error.to_string()))?,
+            DialTarget::Bridge(_, dial) => DialHandshake::bridge(dial, &address),
+        };
         Ok(Self {
-            target,
-            nonce,
-            upgrade: UpgradeRequest::new(&address, nonce),
-            live: false,
+            upgrade,
             address,
             roots,
         })
@@ -167,7 +159,7 @@ impl PeerHandshake {
 
     /// The request, to send after the TLS handshake.
     pub fn request(&self) -> &[u8] {
-        &self.upgrade.request
+        self.upgrade.request()
     }
 
     /// Processes received bytes. Returns the role of the connection, and the bytes after the response.
@@ -175,24 +167,7 @@ impl PeerHandshake {
     /// # Errors
     /// The response is not a valid upgrade, or the connection was closed.
     pub fn receive(&mut self, bytes: &[u8]) -> Result<Option<(Role, Vec<u8>)>, DialFailure> {
-        let judged = self.upgrade.receive(bytes);
-        let judged = judged.map_err(|error| (DialFault::NotMles, error.to_string()))?;
-        let Some((response, rest)) = judged else {
-            return Ok(None);
-        };
-        self.live = response.marks_live;
-        let role = match (self.target, self.nonce, response.nonce) {
-            (DialTarget::Bridge(_, dial), _, _) => Role::Bridged { dial },
-            (DialTarget::Peer(peer), Some(dialer), Some(acceptor)) => Role::Dialed {
-                peer,
-                nonces: Nonces { dialer, acceptor },
-            },
-            (DialTarget::Peer(_), _, _) => {
-                let text = "its response has no Mles-Nonce: the server is too old, or a proxy removes the header";
-                return Err((DialFault::NoPeering, text.to_owned()));
-            }
-        };
-        Ok(Some((role, rest)))
+        self.upgrade.receive(bytes)
     }
 
     /// An event to report after [`Event::Opened`]: a bridged server that marks the end of a replay also answers pings
@@ -203,7 +178,7 @@ impl PeerHandshake {
 
     /// Whether the other end is known to answer pings, so that there is such an event.
     pub fn is_live(&self) -> bool {
-        matches!(self.target, DialTarget::Bridge(..)) && self.live
+        self.upgrade.is_live()
     }
 }
 
@@ -237,7 +212,7 @@ pub fn source(address: io::Result<SocketAddr>) -> Source {
 }
 
 /// For a whole dial.
-pub const DIAL_TIMEOUT: Duration = Duration::from_secs(10);
+pub const DIAL_TIMEOUT: Duration = mles_connection::internal::DIAL_TIMEOUT;
 
 pub(crate) const TOO_SLOW: &str = "it did not answer in time";
 

@@ -3,7 +3,8 @@
 use unicode_normalization::UnicodeNormalization;
 
 /// The folded form of a name. Names that resemble each other have the same folded form.
-pub(super) fn fold(name: &str) -> String {
+#[must_use]
+pub fn fold(name: &str) -> String {
     let visible = name.chars().filter_map(|c| match is_gap(c) {
         true => Some(' '),
         false => (!is_invisible(c)).then_some(c),

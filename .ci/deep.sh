@@ -8,8 +8,8 @@ other_lints() {
     cargo check --package runtime-smol --no-default-features --locked
     cargo clippy --package mles-client --all-targets --locked -- -D warnings
     local workspace
-    for workspace in examples/async-std-host packaging/cargo; do
-        cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --all-targets --locked -- -D warnings
+    for workspace in examples/adapters packaging/cargo; do
+        cargo clippy --manifest-path $workspace/Cargo.toml --target-dir target --all-targets --all-features --locked -- -D warnings
     done
     # Nothing is linked, so libFuzzer need not be compiled.
     CUSTOM_LIBFUZZER_PATH=$PWD/target/libunused.a cargo clippy --manifest-path fuzz/Cargo.toml --target-dir target \
@@ -93,7 +93,7 @@ slow_tests() {
     apt haproxy haproxy
     apt faketime faketime
     TEST_PART=${TEST_PART:-1/1} tests -- --ignored --skip shared_std:: --skip browser:: --skip soak:: \
-        --skip async_std_host:: --skip public_server:: --skip v1_programs:: --skip random_kills --skip long:: \
+        --skip public_server:: --skip v1_programs:: --skip random_kills --skip long:: \
         --skip client::cut_and_crash --skip client::kill_and_crash
 }
 
@@ -192,8 +192,13 @@ fuzz() {
     fuzz/run
 }
 
-other_executor() {
-    tests --test servers -- --ignored async_std_host::
+# The servers on `mles-endpoint` that `smol_adapter` leaves out, and the route in axum.
+other_adapters() {
+    .ci/adapters tokio async-std axum
+}
+
+embedding() {
+    .ci/embedding
 }
 
 # The WebSocket layer, by what others expect of one. For a moment, echo servers take the place of the programs.

@@ -6,7 +6,7 @@ rust_lints() {
     cargo clippy --version || rustup component add clippy rustfmt
     cargo fmt --all --check
     local workspace
-    for workspace in fuzz examples/{async-std-host,tokio-server} packaging/cargo; do
+    for workspace in fuzz examples/{adapters,tokio-server} packaging/cargo; do
         cargo fmt --manifest-path $workspace/Cargo.toml --check
     done
     cargo clippy --workspace --all-targets --locked -- -D warnings
@@ -82,6 +82,11 @@ page_basics() {
     tests --test servers -- --test-threads 3 "${selection[@]}"
 }
 
+# The conformance tester against a server on `mles-endpoint`.
+smol_adapter() {
+    .ci/adapters smol
+}
+
 simulator_page() {
     CHROMIUM=chromium-headless-shell PYTHONPATH=tests/bench python3 -m unittest discover tests/simulator/tests
 }
@@ -149,10 +154,18 @@ shipped() {
         fi
     done
     install_cargo_deny
-    # It also sees to it that tokio, which the ACME library has, comes without its runtime.
     "$deny/bin/cargo-deny" --locked check bans licenses sources
     if cargo tree --locked --package runtime-smol --package runtime-std --edges normal --format '{f}' | grep -w echo; then
         echo "a program is the echo server of the tests"
+        return 1
+    fi
+    if cargo tree --locked --package runtime-smol --package runtime-std --edges normal --prefix none --format '{p} {f}' |
+        grep '^tokio .*\brt\b'; then
+        echo "a program contains the executor of tokio"
+        return 1
+    fi
+    if cargo tree --locked --package mles-endpoint --edges normal --prefix none | grep -E '^(mles-page|rusqlite) '; then
+        echo "mles-endpoint builds the chat page or SQLite"
         return 1
     fi
 }

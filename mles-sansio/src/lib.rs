@@ -8,7 +8,8 @@
 //!
 //! | to do this | start with |
 //! |---|---|
-//! | build a server | [`Node::step`], [`Event`], [`Output`] and the example below |
+//! | serve your own sockets with `std`, in under 100 lines | the crate `mles-endpoint`, which does the duties below |
+//! | build a server on this crate alone | [`Node::step`], [`Event`], [`Output`] and the example below |
 //! | see a complete runtime in one file | `examples/tokio-server` in the repository |
 //! | watch two nodes peer in memory | `cargo run -p mles-sansio --example two_nodes` |
 //! | read the code, or port it | the tour in `mles-sansio/doc/tour.md` |
@@ -82,7 +83,7 @@
 //! #     fn close(&mut self, code: u16, _reason: &str) { self.close_code = Some(code) }
 //! # }
 //!
-//! // A real runtime draws the seed from a secure random source, and reads real clocks.
+//! // A real runtime draws a new seed at every start, and reads real clocks.
 //! let node = Node::new(Config::default(), &Seed([7; 32]));
 //! let now = Now { mono: Instant::from_micros(0), unix: 1_700_000_000_000_000 };
 //! let mut runtime = Runtime { node, sockets: HashMap::new(), groups: Groups::default() };
@@ -105,12 +106,26 @@
 //!
 //! `Socket` stands for your own connection type. The following sections describe what it has to do.
 //!
+//! ## Start
+//!
+//! Draw a new [`Seed`] from a secure random source at every start. The seed determines the node's
+//! id, under which peers remember the numbers of its messages. With a fixed seed, peers take the
+//! messages after a restart for duplicates, and drop them without any notice.
+//!
 //! ## Open a connection
 //!
 //! TLS, HTTP and WebSocket framing (RFC 6455) are the runtime's job. Select the subprotocol
 //! `mles-websocket` ([T2.3](clauses#t23)). Add `Mles-Live: 1` and `Mles-Entries: 1` to the
 //! response, because every node supports both extensions ([J2.8](clauses#j28),
 //! [E1.2](clauses#e12)). Then report [`Event::Opened`] with a new [`ConnId`]. Never reuse an id.
+//!
+//! The node's deadlines begin with that event, so limit the time for TLS and for the HTTP request
+//! yourself. Ten seconds for each are enough. Otherwise silent clients occupy all your sockets.
+//!
+//! Choose a WebSocket library that lets you raise the size limit after the header, notice a part of
+//! a message, and decide when to answer a ping or a close frame. `async-tungstenite` and
+//! `tokio-tungstenite` hide these steps, so a server on them fails strict cases of the conformance
+//! tester. `examples/tokio-server` uses `tungstenite` directly.
 //!
 //! ## Read
 //!
@@ -132,6 +147,9 @@
 //! Answer pings yourself, but only after you have reported the messages before them
 //! ([M2.4](clauses#m24)).
 //!
+//! Yield to the writers between the messages of one sender. If you read a whole burst first, it
+//! fills the outboxes even of members that read quickly.
+//!
 //! ## Write
 //!
 //! Send each connection its frames in the order of the outputs. The outputs of a join are the
@@ -139,9 +157,10 @@
 //! between the history and the live messages ([J2.3](clauses#j23)).
 //!
 //! Limit the bytes that wait for each connection ([L3.1](clauses#l31), [L3.2](clauses#l32)). If an
-//! outbox is full, report [`Event::Overrun`] and queue nothing more for that connection. The node
-//! decides what follows ([L2.4](clauses#l24), [L2.5](clauses#l25)), so a slow reader never delays
-//! the others. A replay does not count towards the limit ([L3.6](clauses#l36)).
+//! outbox is full, queue nothing more for that connection. Execute the remaining outputs of the
+//! step, and only then report [`Event::Overrun`]. The node decides what follows
+//! ([L2.4](clauses#l24), [L2.5](clauses#l25)), so a slow reader never delays the others. A replay
+//! does not count towards the limit ([L3.6](clauses#l36)).
 //!
 //! The node emits one [`Output::Broadcast`] for each message and group, however many members the
 //! group has. A group consists of connections that receive the same frames, and a connection is in
@@ -152,8 +171,11 @@
 //!
 //! Report a client's close frame *before* you reply to it ([L1.1](clauses#l11)). The reply is the
 //! node's [`Output::Close`], so turn off the automatic reply of your WebSocket library. Take the
-//! code and the reason from the [`CloseReason`]. Drop the connection after at most 5 seconds
-//! ([X1.7](clauses#x17)).
+//! code and the reason from the [`CloseReason`].
+//!
+//! After the close frame, keep reading and discard the bytes, until the client closes or 5 seconds
+//! have passed ([X1.7](clauses#x17)). If you close a socket with unread bytes, the system resets
+//! the connection, and the client can lose your last messages and the close code.
 //!
 //! After a `Close`, the node has forgotten the connection. It counts later events for that
 //! connection as stale, and ignores them. To stop the server, report [`Event::Shutdown`] and let
@@ -196,10 +218,12 @@
 //! names, also supply [`access::Rules::with_resemblance`].
 //!
 //! **Stored history.** Write each [`Record`] to your store, and pass it back with
-//! [`Input::Restore`] after a restart. Keep the record's [`Sent`] too, which spares clients
-//! duplicates after a crash. Stored dates may come from a wrong clock, so apply each
-//! [`DateCorrection`] to the store. The node does not report evictions; [`Node::records_after`]
-//! lists the records that are still needed.
+//! [`Input::Restore`] after a restart. Store its channel and every field of its [`Entry`]: the
+//! origin, the sequence number, the time stamp, the uid, and the frame's kind and payload. Keep the
+//! record's [`Sent`] too, which spares clients duplicates after a crash. Don't store the seed.
+//!
+//! Stored dates may come from a wrong clock, so apply each [`DateCorrection`] to the store. The node
+//! does not report evictions; [`Node::records_after`] lists the records that are still needed.
 //!
 //! **Publishing.** You serve the HTTP route. The node checks the caller's permissions, and answers
 //! in the same step.

@@ -1,32 +1,9 @@
 //! Run a Mles server inside your own program.
 //!
-//! [`Server`] is the whole server, with history file, HTTP publishing and push notifications. Most programs need
-//! nothing else from this module.
-//!
-//! # Serve your own streams
-//!
-//! The other items serve WebSocket sessions on streams that your program has accepted, on any executor. They offer no
-//! history file, HTTP API or notifications.
-//!
-//! The host owns the sockets, the threads and the executor, and handles signals. `examples/async-std-host` is a small one:
-//!
-//! - Each I/O thread has an [`IoThread`], which is not `Send`. Each connection is a task on that thread that runs
-//!   [`serve`]. Dropping the task drops the connection.
-//! - The node has a task on thread 0 that runs [`turn::run`]. Other threads run [`turn::run_io_thread`], connected by a
-//!   [`Handover`]. With a single thread, neither is needed.
-//! - `Startup` of `mles-server` prepares admission, settings and certificates.
-//! - To shut down, set `stopping` of the admission and [report](IoThread::report) [`Event::Shutdown`]. [`turn::run`]
-//!   returns after the last connection.
-//!
-//! ## What it asks of a stream
-//!
-//! A stream implements [`AsyncRead`], [`AsyncWrite`] and [`Unpin`]. It may be written from outside its task, and must
-//! then wake the task with the latest waker. `poll_close` shuts down the writing side of the socket.
-//!
-//! ## What is bound to smol
-//!
-//! [`smol::Timer`] has its own thread and works with any executor. The traits are those of futures-io. smol's executors
-//! are not needed.
+//! [`Server`] is the whole server, with history file, HTTP publishing and push notifications. To serve streams that
+//! your program has accepted itself, use the crate `mles-endpoint`.
+
+// The hidden items serve a host's streams with the internal crates. They remain for programs of earlier releases.
 
 use std::io;
 use std::marker::PhantomData;
@@ -44,30 +21,38 @@ use mles_sansio::{ConnId, Event, Role, Source};
 use mles_server::config::Config;
 use smol::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+#[doc(hidden)]
 pub use crate::deprecated::{AtLast, Entrance, farewell, live, within};
+#[doc(hidden)]
 pub use crate::handover::Handover;
 use crate::tasks::{Tasks, handshake};
 use crate::timers::sleep;
+#[doc(hidden)]
 pub use mles_connection::pending::AcceptConfig;
 pub use server::Server;
+#[doc(hidden)]
 pub use stream::Sniff;
 use stream::Woken;
 
 mod server;
 mod stream;
 mod transport_io;
+#[doc(hidden)]
 pub mod turn;
 
 /// The sessions of one thread.
+#[doc(hidden)]
 pub struct IoThread<S>(pub(crate) Tasks<Woken<S>>);
 
 /// A connection with an open WebSocket.
+#[doc(hidden)]
 pub struct Session<S> {
     conn: ConnId,
     stream: PhantomData<S>,
 }
 
 /// A stream after its handshakes.
+#[doc(hidden)]
 pub struct Transport<S>(transport::Transport<Woken<S>>);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> IoThread<S> {
@@ -123,6 +108,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Transport<S> {
 /// message.
 ///
 /// This is the whole task of the connection. If the task is dropped, the stream is closed and the node gets an event.
+#[doc(hidden)]
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     io: &IoThread<Sniff<S>>,
     config: &AcceptConfig,
@@ -184,6 +170,7 @@ impl<A: Fn() -> Availability, E: Fn() -> Availability> Policy for Limits<A, E> {
 }
 
 /// Runs a session that was [opened](IoThread::open). It is removed when the future is dropped.
+#[doc(hidden)]
 pub async fn run_session<S: AsyncRead + AsyncWrite + Unpin>(
     io: &IoThread<S>,
     session: &Session<S>,
@@ -192,6 +179,7 @@ pub async fn run_session<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Runs a function when it is dropped, also after a panic.
+#[doc(hidden)]
 pub struct OnDrop<F: Fn()>(pub F);
 
 impl<F: Fn()> Drop for OnDrop<F> {
@@ -202,6 +190,7 @@ impl<F: Fn()> Drop for OnDrop<F> {
 
 /// Sends a last response and closes the connection, then reads for a short time: closing a socket with unread data
 /// could destroy the response. Input is read `below` TLS, without decryption. Errors are ignored.
+#[doc(hidden)]
 pub async fn lingering_close<S: AsyncWrite + Unpin, R: AsyncRead + Unpin>(
     stream: &mut S,
     response: &[u8],
@@ -217,6 +206,7 @@ pub async fn lingering_close<S: AsyncWrite + Unpin, R: AsyncRead + Unpin>(
 }
 
 /// Limits the duration of a future; `None` if it takes longer.
+#[doc(hidden)]
 pub async fn timeout<T>(span: Duration, future: impl Future<Output = T>) -> Option<T> {
     smol::future::or(async { Some(future.await) }, async {
         sleep(span).await;

@@ -1,5 +1,4 @@
-//! Mles on smol: the server `mles`, a [client], and the server's handling of connections for programs that [host] it on
-//! another executor.
+//! Mles on smol: the server `mles`, a [client], and the same server for programs that [host] it.
 //!
 //! The server begins in `server.rs`. `worker.rs` has the connections of a thread, and `node_loop.rs` the main loop.
 

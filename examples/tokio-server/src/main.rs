@@ -479,7 +479,9 @@ fn load_certificate() -> Result<TlsAcceptor> {
     #[expect(deprecated, reason = "ring has no post-quantum key exchange")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = rustls::ServerConfig::builder_with_provider(provider);
-    let config = config.with_safe_default_protocol_versions()?.with_no_client_auth();
+    let config = config
+        .with_safe_default_protocol_versions()?
+        .with_no_client_auth();
     let mut config = config.with_single_cert(chain.collect::<Result<_, _>>()?, key)?;
     config.alpn_protocols = vec![b"http/1.1".into()]; // T1.3
     Ok(Arc::new(config).into())

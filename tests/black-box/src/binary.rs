@@ -12,33 +12,16 @@ use crate::lock;
 pub struct Binary {
     /// The name of its binary.
     pub name: &'static str,
-    /// The folder of a workspace of its own, from the root of this one.
-    pub workspace: Option<&'static str>,
 }
 
 /// The server on smol.
-pub const SMOL: Binary = Binary {
-    name: "mles",
-    workspace: None,
-};
+pub const SMOL: Binary = Binary { name: "mles" };
 
 /// The server without async.
-pub const STD: Binary = Binary {
-    name: "mles-std",
-    workspace: None,
-};
-
-/// The connection driver of the server on smol, on async-std: an example, which is not shipped.
-pub const ASYNC_STD: Binary = Binary {
-    name: "mles-async-std",
-    workspace: Some("examples/async-std-host"),
-};
+pub const STD: Binary = Binary { name: "mles-std" };
 
 /// A program that contains the server, through `runtime_smol::host::Server`: an example, which is not shipped.
-pub const EMBEDDED: Binary = Binary {
-    name: "embedded",
-    workspace: None,
-};
+pub const EMBEDDED: Binary = Binary { name: "embedded" };
 
 /// The programs of a network: its nodes are of the first and the second by turns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -95,10 +78,6 @@ impl Binary {
             )
             .args(["--message-format", "json-render-diagnostics"])
             .args(place());
-        if let Some(folder) = self.workspace {
-            let manifest = format!("../../{folder}/Cargo.toml");
-            command.args(["--locked", "--manifest-path", &manifest]);
-        }
         // What cargo tells the test about its package is no business of the build: build scripts
         // that look at it would run again each time.
         for (name, _) in std::env::vars_os() {

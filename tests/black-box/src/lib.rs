@@ -46,7 +46,7 @@ pub mod tls;
 mod tool;
 pub mod wire;
 
-pub use binary::{ASYNC_STD, Binary, EMBEDDED, Pair, SMOL, STD};
+pub use binary::{Binary, EMBEDDED, Pair, SMOL, STD};
 pub use browser::{Browser, Tab};
 pub use certificate::{Certificate, fingerprint_of};
 pub use client::{ALICE, ALICES_KEY, Client, header, header_with_auth};

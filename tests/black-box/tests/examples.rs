@@ -1,4 +1,4 @@
-//! The programs and the page in `examples/`. The host there has tests of its own: `async_std_host`.
+//! The programs and the page in `examples/`. `.ci/adapters` tests the adapters.
 
 use black_box::{Binary, Browser, Launch, Relay, SMOL, Server, Tool, fingerprint, header};
 
@@ -77,9 +77,6 @@ fn page() {
 }
 
 fn start(name: &'static str, args: &[&str], variables: &[(&str, &str)]) -> Tool {
-    let program = Binary {
-        name,
-        workspace: None,
-    };
+    let program = Binary { name };
     Tool::start(&program, args, variables)
 }

@@ -9,7 +9,6 @@
 
 mod archive;
 mod archive_settings;
-mod async_std_host;
 mod backbone;
 mod backbone_history;
 mod bridge;

@@ -7,10 +7,7 @@ use std::net::{SocketAddr, TcpStream};
 use black_box::{Binary, Client, Log, Message, Server, Tool, fingerprint, tcp};
 use siphasher::sip::SipHasher24;
 
-const GATEWAY: Binary = Binary {
-    name: "mles-v1",
-    workspace: None,
-};
+const GATEWAY: Binary = Binary { name: "mles-v1" };
 
 pub(crate) const KEY: &str = "hush-v1";
 

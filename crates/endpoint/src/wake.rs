@@ -1,0 +1,60 @@
+//! Wakers that tell the endpoint which connection is ready.
+
+use std::sync::{Arc, Mutex};
+use std::task::{Wake, Waker};
+
+use mles_common::io::thread::lock;
+
+/// The connection that a waker belongs to.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Owner {
+    /// An accepted connection in its handshakes, with its id from the admission.
+    Accepted(u64),
+    /// A dial, with its number.
+    Dialed(u64),
+    /// A session, with its slot.
+    Session(usize),
+}
+
+/// The connections that were woken since the last iteration.
+#[derive(Default)]
+pub(crate) struct Ready(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    owners: Vec<Owner>,
+    /// The endpoint's task, until it has been woken.
+    task: Option<Waker>,
+}
+
+impl Ready {
+    pub(crate) fn waker(self: &Arc<Self>, owner: Owner) -> Waker {
+        let ready = self.clone();
+        Arc::new(Wakeup { ready, owner }).into()
+    }
+
+    /// Moves the woken connections to the empty list `owners`. The next one wakes `task`.
+    pub(crate) fn take(&self, owners: &mut Vec<Owner>, task: &Waker) {
+        let mut state = lock(&self.0);
+        std::mem::swap(&mut state.owners, owners);
+        state.task = Some(task.clone());
+    }
+}
+
+struct Wakeup {
+    ready: Arc<Ready>,
+    owner: Owner,
+}
+
+impl Wake for Wakeup {
+    fn wake(self: Arc<Self>) {
+        let mut state = lock(&self.ready.0);
+        state.owners.push(self.owner);
+        let task = state.task.take();
+        drop(state);
+
+        if let Some(task) = task {
+            task.wake();
+        }
+    }
+}

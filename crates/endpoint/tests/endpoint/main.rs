@@ -1,0 +1,10 @@
+//! An endpoint on streams in memory. `.ci/adapters` runs the conformance tester against it.
+
+#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
+
+mod admission;
+mod host;
+mod load;
+mod peers;
+mod pipe;
+mod saving;

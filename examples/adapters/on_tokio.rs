@@ -1,0 +1,94 @@
+//! A Mles server on tokio, with peers and bridges. It keeps its history in the file `MLES_SAVED`.
+
+use std::io::{self, Write};
+use std::time::{Duration, Instant};
+use std::{env, fs};
+
+use mles_endpoint::{Endpoint, expect_tls};
+use mles_sansio::{Event, Output};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::task::JoinSet;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
+use tokio_util::compat::TokioAsyncReadCompatExt;
+
+use settings::{Result, Settings};
+
+mod settings;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
+    let settings = Settings::from_environment()?;
+    let sleep_until = |at: Instant| tokio::time::sleep_until(at.into());
+    let mut endpoint = Endpoint::new(settings.config, settings.limits, sleep_until)?;
+    let file = env::var("MLES_SAVED").ok();
+    if let Some(file) = &file
+        && fs::exists(file)?
+    {
+        endpoint.restore(&fs::read(file)?)?;
+    }
+
+    endpoint.connect(settings.peers, move |host, port| {
+        let connector = TlsConnector::from(settings.client_tls.clone());
+        async move {
+            let socket = TcpStream::connect((host.as_str(), port)).await?;
+            socket.set_nodelay(true)?;
+            let name = host.try_into().map_err(io::Error::other)?;
+            Ok(connector.connect(name, socket).await?.compat())
+        }
+    })?;
+
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let listener = TcpListener::bind(&settings.listen).await?;
+    eprintln!("wss://{}", listener.local_addr()?);
+
+    let (mut second, mut is_paused) = (tokio::time::interval(Duration::from_secs(1)), false);
+    let (mut minute, mut saving) = (
+        tokio::time::interval(Duration::from_secs(60)),
+        JoinSet::new(),
+    );
+    loop {
+        tokio::select! {
+            accepted = listener.accept(), if !is_paused => {
+                // An error such as "too many open files" would repeat at once.
+                let Ok((mut socket, from)) = accepted else { is_paused = true; continue };
+                let acceptor = TlsAcceptor::from(settings.server_tls.clone());
+                endpoint.accept(from.ip(), async move {
+                    socket.set_nodelay(true)?;
+                    let mut first = [0];
+                    socket.peek(&mut first).await?;
+                    expect_tls(first[0], (&mut socket).compat()).await?;
+                    Ok(acceptor.accept(socket).await?.compat())
+                });
+            }
+            _ = second.tick(), if is_paused => is_paused = false,
+            output = endpoint.next() => match output {
+                Some(Output::Notice(notice)) => eprintln!("{notice}"),
+                Some(_) => {}
+                None => break,
+            },
+            // Another thread writes, because nobody is served while this loop waits.
+            _ = minute.tick(), if saving.is_empty() => if let Some(file) = file.clone() {
+                let history = endpoint.save();
+                saving.spawn_blocking(move || replace(&file, &history));
+            },
+            Some(saved) = saving.join_next() => if let Err(error) = saved? {
+                eprintln!("cannot save the history: {error}");
+            },
+            _ = terminate.recv() => endpoint.input(Event::Shutdown),
+            _ = interrupt.recv() => endpoint.input(Event::Shutdown),
+        }
+    }
+
+    saving.join_all().await;
+    Ok(file.map_or(Ok(()), |file| replace(&file, &endpoint.save()))?)
+}
+
+fn replace(file: &str, content: &[u8]) -> io::Result<()> {
+    let temporary = format!("{file}.new");
+    let mut new = fs::File::create(&temporary)?;
+    new.write_all(content)?;
+    new.sync_all()?;
+    fs::rename(temporary, file)
+}

@@ -15,7 +15,7 @@ use mles_server::history::contents::{ChannelSummary, channels};
 use mles_server::internal::{HistoryRequest, back_up, check, export, forget};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
-use crate::channel_names::spell;
+use mles_server::internal::spell;
 use crate::progress::{self, with_progress};
 use crate::{after_write, say};
 

@@ -1,4 +1,4 @@
-//! Executes the clients `talk`, `pub` and `sub`, `history`, and the commands for a running server, such as `status`.
+//! Executes the clients `talk`, `pub` and `sub`, and `history`.
 //! The table of all commands is `cli.rs` in `mles-server`.
 
 use std::io::{self, IsTerminal};
@@ -22,9 +22,7 @@ use mles_server::program::startup;
 use mles_server::tls;
 use mles_server::tls::self_signed::{data_directory, kept_certificates};
 
-mod channel_names;
 mod chat;
-mod control;
 mod default_name;
 mod feed;
 mod held;
@@ -55,7 +53,7 @@ pub fn main_with_settings(server: impl FnOnce(Settings) -> Result<(), String>) -
 /// Runs a command if the command line names one.
 fn run_command_or(server: impl FnOnce() -> ExitCode) -> ExitCode {
     mles_server::config::version_is(env!("VERSION_OF_BUILD"));
-    run_command(run, control::run, history).unwrap_or_else(server)
+    run_command(run, history).unwrap_or_else(server)
 }
 
 #[cfg(feature = "history")]

@@ -5,12 +5,11 @@ use mles_client::Envelope;
 use mles_common::client::chat::{self, Names};
 use mles_connection::internal::{Content, Layout, Line};
 use mles_sansio::Kind;
-use mles_sansio::alert::{Alert, Priority};
 use mles_sansio::client::{Age, Delivery};
-use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
+pub(crate) use mles_server::internal::without_sequence;
 pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
 
-use crate::channel_names::spell;
+use mles_server::internal::spell;
 
 /// A member's name with its invisible characters as escape codes, so that it cannot pass for another name.
 pub(crate) fn name(name: &str) -> String {
@@ -28,29 +27,6 @@ pub(crate) fn name(name: &str) -> String {
         true => name.to_owned(),
         false => spell(name),
     }
-}
-
-/// A text for people. An alert's sequence ID and its reference to an earlier version are left out.
-pub(crate) fn without_sequence(text: &str) -> String {
-    let alert = Alert::parse(text);
-    let Some((version, start)) = Version::of(&alert).zip(text.rfind(" (tags ")) else {
-        return text.to_owned();
-    };
-
-    let mut shown = text[..start].to_owned();
-    let tags = Vec::from_iter(alert.tags().filter(|tag| !tag.starts_with(TAG_PREFIX)));
-    if !tags.is_empty() {
-        shown += &format!(" (tags {})", tags.join(","));
-    }
-    if alert.priority != Priority::Default {
-        shown += &format!(" (priority {})", alert.priority);
-    }
-    shown
-        + match version.state {
-            State::Resolved => " (resolved)",
-            State::Open if version.first.is_some() => " (updated)",
-            State::Open | State::Cleared | State::Deleted => "",
-        }
 }
 
 /// A payload as a terminal shows it.

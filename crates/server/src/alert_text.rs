@@ -1,6 +1,7 @@
-//! Fits a title or a text into an alert, for HTTP requests and for `mles pub` (spec: Q3.11).
+//! Fits a title or a text into an alert (spec: Q3.11), and shows an alert to people.
 
-use mles_sansio::alert::prefix;
+use mles_sansio::alert::{Alert, Priority, prefix};
+use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
 
 /// Limit on a title, in characters.
 const TITLE_MAX: usize = 200;
@@ -33,6 +34,30 @@ pub(crate) fn fit_text(text: &mut String) -> bool {
         *text = [prefix(text, TEXT_MAX - CUT_MARK.len()), CUT_MARK].concat();
     }
     is_long
+}
+
+/// A text for people. An alert's sequence ID and its reference to an earlier version are left out.
+#[must_use]
+pub fn without_sequence(text: &str) -> String {
+    let alert = Alert::parse(text);
+    let Some((version, start)) = Version::of(&alert).zip(text.rfind(" (tags ")) else {
+        return text.to_owned();
+    };
+
+    let mut shown = text[..start].to_owned();
+    let tags = Vec::from_iter(alert.tags().filter(|tag| !tag.starts_with(TAG_PREFIX)));
+    if !tags.is_empty() {
+        shown += &format!(" (tags {})", tags.join(","));
+    }
+    if alert.priority != Priority::Default {
+        shown += &format!(" (priority {})", alert.priority);
+    }
+    shown
+        + match version.state {
+            State::Resolved => " (resolved)",
+            State::Open if version.first.is_some() => " (updated)",
+            State::Open | State::Cleared | State::Deleted => "",
+        }
 }
 
 /// Removes the control sequences of terminals, such as `ESC [ 32 m` (ECMA-48, section 5.4).

@@ -15,6 +15,7 @@ use crate::user::User;
 mod backup;
 mod channels;
 mod check_service;
+mod control;
 pub(crate) mod erase;
 pub(crate) mod grant;
 pub(crate) mod history;
@@ -37,8 +38,9 @@ mod trust_clock;
 mod who;
 
 use Action::{Client, Control, History, Run};
-use shared::terminal::exit_code;
-use shared::{hint, owner};
+use crate::terminal::exit_code;
+use crate::installation::hint;
+use crate::installation::owner;
 
 /// In the order of the help.
 const COMMANDS: &[Row] = &[
@@ -112,8 +114,8 @@ impl Row {
     }
 }
 
-/// `Run` does all the work. The other kinds are only parsed here, and executed by `mles-commands`, which contains the
-/// client and displays messages and channels.
+/// `Client` and `History` are only parsed here. `mles-commands` executes them, because it contains the client and
+/// displays messages.
 #[derive(Clone, Copy)]
 enum Action {
     Run(fn(Arguments, Env<'_>) -> Result<ExitCode, Failure>),
@@ -165,7 +167,6 @@ fn find(mut args: impl Iterator<Item = OsString>) -> Option<(&'static Row, Argum
 /// Runs the command that the arguments of the process name. Returns `None` if they are for the server.
 pub fn run_command(
     client: fn(&CommandConfig) -> ExitCode,
-    control: fn(&ControlCommand) -> Result<ExitCode, String>,
     history: fn(&history::HistoryRequest) -> Result<ExitCode, String>,
 ) -> Option<ExitCode> {
     let Some((row, args)) = find(std::env::args_os()) else {
@@ -175,7 +176,7 @@ pub fn run_command(
     let execute = || match row.action {
         Run(run) => run(args, env),
         Client(load) => Ok(client(&load(args, env)?)),
-        Control(load) => Ok(control(&load(args, env)?)?),
+        Control(load) => Ok(control::run(&load(args, env)?)?),
         History => {
             let request = history::load(args)?;
             Ok(history::run_as_owner(&request, history)?)

@@ -1,14 +1,14 @@
 //! For the other crates of Mles. These items can change in any version.
 
+pub use crate::channel_names::spell;
+pub use crate::alert_text::without_sequence;
 pub use crate::cli::grant::GrantCommand;
 pub use crate::cli::history::HistoryRequest;
 pub use crate::cli::invite::KeysToReplace;
 pub use crate::cli::run_command;
 pub use crate::cli::setup::SetupCommand;
-pub use crate::cli::shared::{key_file, locked_file, progress, terminal};
-pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
+pub use crate::cli::shared::progress;
 pub use crate::control::preview::Preview;
-pub use crate::control::preview::has_label;
 pub use crate::history::base::platform::{Platform, Scale};
 pub use crate::history::base::progress::{OnProgress, Progress};
 #[cfg(feature = "history")]
@@ -29,6 +29,11 @@ pub use crate::keys::replace::Replacement;
 pub use crate::time::warn_of_unknown_zone;
 pub use crate::user::at_destination;
 
+/// Messages and questions for the user of a command.
+pub mod terminal {
+    pub use crate::terminal::{escape_controls, exit_code, one_line, say};
+}
+
 /// Checks of private parsers (`fuzz/README.md`). Each returns whether the parser has accepted the input, and panics
 /// if the result is wrong.
 pub mod fuzz {
@@ -39,7 +44,7 @@ pub mod fuzz {
     #[cfg(feature = "history")]
     pub use crate::history::file::salvage::fuzz::{damaged_database, intact_database};
     pub use crate::history::readers::remote::wire::fuzz::{archive_answer, archive_request};
-    pub use crate::invited::fuzz::{
+    pub use crate::replicas::invited::fuzz::{
         replica_copy, replica_invitation, replica_list, replica_message,
     };
     pub use crate::program::handover::fuzz::{handover_blocks, handover_letter};

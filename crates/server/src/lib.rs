@@ -22,7 +22,7 @@
 //! | [`tls`] | certificates from files, and self-signed ones |
 //! | [`acme`] | certificates from a certificate authority |
 //! | [`peers`] | connections to other servers |
-//! | `invited` | replicas that also copy the settings and keys |
+//! | `replicas` | invited replicas, and how complete each copy is |
 //! | [`backbone`] | a database that several servers share |
 //! | [`observe`] | metrics |
 //! | [`control`] | the socket for the operator's commands |
@@ -34,6 +34,7 @@ pub mod acme;
 mod alert_text;
 pub mod backbone;
 mod backup;
+mod channel_names;
 mod cli;
 pub mod config;
 pub mod control;
@@ -46,19 +47,23 @@ pub mod echo;
 mod encoded_text;
 pub mod history;
 mod inbox;
+mod installation;
 #[doc(hidden)]
 pub mod internal;
-mod invited;
 pub mod keys;
+#[cfg(test)]
+mod layers;
 mod memory;
 pub mod observe;
 pub mod peers;
 pub mod program;
-mod protection;
 mod push;
 pub mod released;
+mod replicas;
 mod run;
+mod safeguards;
 mod silence;
+mod terminal;
 #[cfg(test)]
 #[path = "../../common/src/io/test_dir.rs"]
 mod test_dir;

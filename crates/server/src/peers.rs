@@ -5,6 +5,7 @@ pub mod dial;
 pub mod dialer;
 pub(crate) mod explain;
 pub mod fetch;
+pub(crate) mod https;
 pub mod list;
 pub mod notices;
 pub mod registry;

@@ -23,8 +23,8 @@ use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::readers::remote::wire::Signer;
 use crate::inbox::Inbox;
-use crate::invited::follower::Access;
-use crate::invited::{Follower, Replicas};
+use crate::replicas::invited::follower::Access;
+use crate::replicas::invited::{Follower, Replicas};
 use crate::keys::KeysWatch;
 use crate::memory;
 use crate::observe::metrics::Meter;
@@ -35,7 +35,7 @@ use crate::program::restart::Restarter;
 use crate::program::services::{Services, Watchers};
 use crate::program::signals::{self, Reactions, Signals, receive_signals};
 use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
-use crate::protection::Monitor;
+use crate::replicas::protection::Monitor;
 use crate::push::Push;
 use crate::web::channels::Channels;
 use crate::web::hosting::Hosting;
@@ -198,7 +198,7 @@ impl Server {
         if is_program && startup::LOADED.get().is_some() {
             ready
                 .meter
-                .backups
+                .safeguards.backups
                 .get_or_init(|| Backups::new(settings.inventory.clone()));
         } else if settings.backup.is_some() {
             return Err(
@@ -206,11 +206,11 @@ impl Server {
             );
         }
         let follower = prepare_replication(&settings, &ready, is_program)?;
-        lock(&ready.meter.follower).clone_from(&follower);
+        lock(&ready.meter.safeguards.follower).clone_from(&follower);
         if !is_released {
             let invited_as = follower.as_deref().map(Follower::name);
             let monitor = Monitor::new(&settings, invited_as, ready.meter.history_file(), inbox);
-            let monitor = monitor.map(|monitor| &**ready.meter.protection.get_or_init(|| monitor));
+            let monitor = monitor.map(|monitor| &**ready.meter.safeguards.protection.get_or_init(|| monitor));
             enable_features(&mut ready.node, &settings, keys.as_mut(), monitor);
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;
@@ -227,7 +227,7 @@ impl Server {
             channels.senders = http_senders.clone();
             channels.ntfy = settings.ntfy.then(|| ready.node.config().clone());
             channels.signer = ready.node.config().peering.key.as_ref().map(Signer::new);
-            channels.replicas = ready.meter.invited.get().cloned();
+            channels.replicas = ready.meter.safeguards.invited.get().cloned();
             web.channels.get_or_init(|| channels);
         }
         let mut banner = ready.banner_with((!is_released).then_some(&settings.archive));
@@ -355,7 +355,7 @@ fn prepare_replication(
     }
     if let Some(list) = &settings.replicas {
         let replicas = Replicas::new(list, settings, ready)?;
-        ready.meter.invited.get_or_init(|| replicas);
+        ready.meter.safeguards.invited.get_or_init(|| replicas);
     }
     settings
         .invitation

@@ -8,7 +8,7 @@ use jiff::{Span, SpanRelativeTo, Timestamp};
 use mles_common::io::units;
 use mles_sansio::history::Retention;
 
-use crate::cli::shared::terminal::say;
+use crate::terminal::say;
 
 pub(crate) mod fuzz;
 

@@ -13,9 +13,9 @@ use super::at;
 use crate::config::inventory::Inventory;
 use crate::config::kind::Kind;
 use crate::config::settings;
-use crate::invited::receipts;
+use crate::replicas::invited::receipts;
 use crate::keys::KeyList;
-use crate::protection::record;
+use crate::replicas::protection::record;
 
 pub(super) const SETTINGS: &str = "settings/";
 pub(super) const CONFIG: &str = "settings/mles.toml";

@@ -20,7 +20,7 @@ use crate::config::layer::Env;
 use crate::history::base::progress::OnProgress;
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::create_private_folder;
-use crate::protection::record;
+use crate::replicas::protection::record;
 use crate::user::User;
 pub(crate) use keys::Keys;
 use settings::Plan;

@@ -21,8 +21,8 @@ use crate::history::base::location::{folder_of, loss_marks, target};
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::{Snapshot, sync_folder};
-use crate::invited::copy;
-use crate::invited::follower::Access;
+use crate::replicas::invited::copy;
+use crate::replicas::invited::follower::Access;
 use crate::user::User;
 
 /// This empty file shows that the right disk is mounted.

@@ -4,10 +4,10 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use super::shared::key_file_location::default_config;
-use super::shared::owner;
-use super::shared::terminal::{one_line, say};
-use super::shared::unit::Unit;
+use crate::installation::usual_config;
+use crate::installation::owner;
+use crate::terminal::{one_line, say};
+use crate::installation::unit::Unit;
 
 /// Returns `None` unless this is the service's program, and has no settings of its own to check.
 pub(super) fn run() -> Option<ExitCode> {
@@ -64,7 +64,7 @@ fn own_service() -> Option<Service> {
 
 /// Other commands find the file of `mles setup` by themselves, but the server does not.
 fn note_unchecked_file() {
-    if let Some(file) = default_config(&|name| std::env::var_os(name)).filter(|file| file.exists())
+    if let Some(file) = usual_config(&|name| std::env::var_os(name)).filter(|file| file.exists())
     {
         let file = one_line(&file.to_string_lossy());
         say(&format!(

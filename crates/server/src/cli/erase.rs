@@ -11,7 +11,7 @@ use super::shared::arguments;
 use super::shared::filter_names::name;
 use super::shared::progress::{self, with_progress};
 use super::shared::server_location::ServerLocation;
-use super::shared::terminal::{confirm, one_line, say};
+use crate::terminal::{confirm, one_line, say};
 use super::{Arguments, Failure};
 use crate::config::Exit;
 use crate::config::layer::Env;

@@ -14,10 +14,11 @@ use mles_sansio::Key;
 use unicode_normalization::UnicodeNormalization;
 
 use super::invite::{self, is_omitted_from_links, parse_channels, reach};
-use super::shared::locked_file::LockedFile;
+use crate::installation::locked_file::LockedFile;
 use super::shared::server_location::ServerLocation;
-use super::shared::terminal::{one_line, say};
-use super::shared::{arguments, key_file, key_file_location};
+use crate::terminal::{one_line, say};
+use crate::installation::settings_for_keys;
+use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
@@ -110,14 +111,14 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
     let from = given.from.map(|text| invite::from(unquoted(&text), now));
-    let (settings, _) = key_file_location::load(given.config, given.keys, env)?;
+    let (settings, _) = settings_for_keys(given.config, given.keys, env)?;
     Ok(GrantCommand {
         server: given.server.resolve_with(&settings, env),
         file: settings
             .config
             .keys
             .clone()
-            .ok_or_else(|| error(key_file_location::NO_FILE))?,
+            .ok_or_else(|| error(key_file::NO_FILE))?,
         shared_key: settings.config.key.read().unwrap_or_default(),
         grant: Grant {
             labels,

@@ -8,7 +8,8 @@ use clap::Parser;
 use mles_common::io::file::mistyped;
 
 use super::Arguments;
-use super::shared::{arguments, owner};
+use crate::installation::owner;
+use super::shared::{arguments};
 use crate::backup::{medium, stall};
 use crate::config::Exit;
 use crate::user::User;

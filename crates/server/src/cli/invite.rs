@@ -14,8 +14,9 @@ use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
-use super::setup::former_address_warning;
-use super::shared::{arguments, key_file_location};
+use crate::installation::local_address::former_address_warning;
+use crate::installation::settings_for_keys;
+use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::page_address::{PAGE, page_at};
@@ -123,7 +124,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let now = Timestamp::now();
     let rule = given.rule(now).map_err(mistake)?;
     let (settings, config_file) =
-        key_file_location::load(given.config.clone(), given.keys.clone(), env)?;
+        settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let advice = "A key that you create with --from now can't.";
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
     let replace = given.replace.then(|| KeysToReplace {
@@ -139,7 +140,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
                  restart the server; from then on, every client needs a key",
                 path.display()
             ),
-            None => key_file_location::NO_FILE.to_owned(),
+            None => key_file::NO_FILE.to_owned(),
         }))?;
     let address = match &given.url {
         Some(url) => page_at(url),
@@ -186,7 +187,7 @@ pub(super) fn invitation_for_operator(
             .config
             .keys
             .clone()
-            .ok_or(key_file_location::NO_FILE)?,
+            .ok_or(key_file::NO_FILE)?,
         shared_key: settings.config.key.read().unwrap_or_default(),
         link: link_for(public_page(settings)?, &rule),
         line: Line(rule),

@@ -10,16 +10,17 @@ use super::invite::public_page;
 use super::setup::draft::Draft;
 use super::setup::installation::running_server;
 use super::shared::changes::Changes;
-use super::shared::installed::Installed;
-use super::shared::terminal::say;
-use super::shared::{arguments, hint, key_file};
+use crate::installation::Installation;
+use crate::terminal::say;
+use crate::installation::hint;
+use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::page_address::page_at;
 use crate::config::{KeySource, Settings};
 use crate::control::Client;
-use crate::invited::invitation::{Invitation, new_secret};
-use crate::invited::list;
+use crate::replicas::invited::invitation::{Invitation, new_secret};
+use crate::replicas::invited::list;
 
 /// The commands replace only a peer key in a file of this name. Any other key may be in use by ordinary peers.
 pub(super) const PEER_KEY_FILE: &str = "replica-peer.key";
@@ -67,7 +68,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
         return super::needs_history(args, env);
     }
     let options: Options = arguments::parse(args)?;
-    let installed = Installed::find(options.config.clone(), env)?;
+    let installed = Installation::with_service(options.config.clone(), env)?;
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let draft = Draft::read(&installed.config_file, variables)?;
     let settings = draft.settings()?;

@@ -8,7 +8,7 @@ use unicode_normalization::UnicodeNormalization;
 use super::Arguments;
 use super::shared::control::{self, Common, ControlCommand, ControlTask, KeysToRevoke};
 use super::shared::filter_names::unescape;
-use super::shared::key_file_location;
+use crate::installation::settings_for_keys;
 use crate::config::Exit;
 use crate::config::layer::Env;
 
@@ -52,7 +52,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit
 
 impl Revoke {
     fn task(&self, env: Env<'_>) -> Result<ControlTask, Exit> {
-        let (settings, _) = key_file_location::load(self.config.clone(), self.keys.clone(), env)?;
+        let (settings, _) = settings_for_keys(self.config.clone(), self.keys.clone(), env)?;
         let no_file = "no key file is given: add --keys FILE with the server's key file, or --config FILE; \
                        on a server without personal keys, use mles kick";
         let file = settings.config.keys;

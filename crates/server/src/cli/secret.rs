@@ -11,7 +11,7 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::shared::arguments;
-use super::shared::terminal::say;
+use crate::terminal::say;
 use super::{Arguments, Failure};
 use crate::config::exit::{Exit, IN_ARGUMENTS};
 use crate::config::layer::Env;

@@ -8,25 +8,22 @@ use mles_common::io::text::{is_blank, unquoted};
 use unicode_normalization::UnicodeNormalization;
 
 use super::invite::{Invitation, invitation_for_operator};
-use super::shared::{arguments, key_file, key_file_location};
+use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
-use crate::invited::invitation;
+use crate::installation::local_address::former_address_warning;
+use crate::installation::{Installation, Launcher};
+use crate::replicas::invited::invitation;
 use crate::keys::{self, KeyList, parse_who};
-use crate::program::banner::shell_word;
-use crate::tls::self_signed::data_directory;
 
 mod address;
 pub(super) mod draft;
 pub(super) mod installation;
-mod local_address;
 mod replica;
 mod write;
 
 use draft::Draft;
-use installation::Installation;
-pub(crate) use local_address::former_address_warning;
 
 /// Set up a closed server. This command writes a configuration and a key file, and prints your own
 /// link and the command that starts the server.
@@ -119,7 +116,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> 
         return Err(error("--replica needs the program mles or mles-std"));
     }
     let path = config_path(given.config, env)?;
-    let installation = Installation::of(&path, env);
+    let installation = Launcher::of(&path, env);
     let mut draft = Draft::read(&path, env)?;
     address::add(
         &mut draft,
@@ -177,28 +174,14 @@ fn operator_name(settings: &Settings) -> Result<String, String> {
         .to_owned())
 }
 
-/// Warns an operator who has run `mles setup`, but starts an open server without that configuration.
-pub(crate) fn unused_config_warning(settings: &Settings, env: Env<'_>) -> Option<String> {
-    let path = data_directory(env)?.join("mles.toml");
-    let is_unused = settings.file.is_none() && !settings.config.has_keys() && path.exists();
-    is_unused.then(|| {
-        format!(
-            "this server requires no key, because it does not use the settings from mles setup; to use them, add --config {}",
-            shell_word(path.display().to_string())
-        )
-    })
-}
-
 fn config_path(given: Option<PathBuf>, env: Env<'_>) -> Result<PathBuf, Exit> {
-    let variable = env("MLES_CONFIG").filter(|path| !path.is_empty());
-    let path = given
-        .or(variable.map(PathBuf::from))
-        .or_else(|| key_file_location::default_config(env));
-    let path = path.ok_or_else(|| error("there is no home directory: add --config FILE"))?;
-    if let Some(hint) = mles_common::io::file::mistyped(&path).filter(|_| !path.exists()) {
+    let given = given.or_else(|| crate::installation::variable("MLES_CONFIG", env).map(Into::into));
+    if let Some(path) = given.as_ref().filter(|path| !path.exists())
+        && let Some(hint) = mles_common::io::file::mistyped(path)
+    {
         return Err(error(format!("--config: '{}': {hint}", path.display())));
     }
-    std::path::absolute(path).map_err(|why| error(format!("--config: {why}")))
+    Ok(Installation::find(given, env).map_err(error)?.config_file)
 }
 
 /// Such as `alice-miller` for `Alice Miller`.

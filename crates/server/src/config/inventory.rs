@@ -13,7 +13,7 @@ use super::layer::Env;
 use super::settings_text::SettingsText;
 use super::variables::IMAGE_VARIABLE;
 use super::{Config, settings};
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 
 /// A running server tells `mles backup` this, because only it knows its options and variables. All paths are absolute.
 /// The maps use each setting's [stored key](settings::Setting::stored_key).

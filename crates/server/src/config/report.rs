@@ -17,7 +17,7 @@ use super::settings::CONFIG;
 use super::variables::{unknown_variables, variable_warnings};
 use super::{settings, units};
 use crate::acme::config::AcmeConfig;
-use crate::invited::{self, invitation::Invitation};
+use crate::replicas::invited::{self, invitation::Invitation};
 use crate::keys::KeyList;
 use crate::keys::config::KeySource;
 use crate::peers::explain;

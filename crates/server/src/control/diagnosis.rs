@@ -20,6 +20,7 @@ use super::status::{
     PeerStatus, Problem, PushStatus, Status,
 };
 use crate::history::base::location::{directory_of, folder_of};
+use crate::installation::local_address::former_address_warning;
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::observe::refusals::Cause;
@@ -62,7 +63,7 @@ impl Status {
 
 impl Operator {
     pub(super) fn status(&self) -> Status {
-        if let Some(backups) = self.meter.backups.get() {
+        if let Some(backups) = self.meter.safeguards.backups.get() {
             backups.look();
         }
         let metrics = self.meter.snapshot_with_storage();
@@ -236,7 +237,7 @@ impl Operator {
             .iter()
             .any(|problem| problem.code == "not_responding");
         if !is_stuck
-            && let Some(monitor) = self.meter.protection.get()
+            && let Some(monitor) = self.meter.safeguards.protection.get()
             && let Err(why) = monitor.refresh()
         {
             status.fail(
@@ -244,7 +245,7 @@ impl Operator {
                 format!("The state of the replicas is unknown: {why}."),
             );
         }
-        let report = self.meter.replication().unwrap_or_default();
+        let report = self.meter.safeguards.replication().unwrap_or_default();
         for (name, state) in report.settings_copies() {
             status.settings_copies.push(state.status(name));
         }
@@ -257,7 +258,7 @@ impl Operator {
     }
 
     fn check_certificates(&self, status: &mut Status) {
-        if let Some(warning) = crate::cli::setup::former_address_warning(&self.settings) {
+        if let Some(warning) = former_address_warning(&self.settings) {
             status.warn("address_changed", format!("Invitation {warning}"));
         }
         for error in self.meter.certificate_errors() {

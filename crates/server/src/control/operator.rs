@@ -100,14 +100,14 @@ impl Backend for Arc<Operator> {
             Request::Inventory => {
                 serde_json::to_value(&self.settings.inventory).map_err(|error| error.to_string())
             }
-            Request::ForgetReplica { name } => match self.meter.protection.get() {
+            Request::ForgetReplica { name } => match self.meter.safeguards.protection.get() {
                 Some(monitor) => Ok(monitor.forget(&name)?.into()),
                 None => Ok(false.into()),
             },
             Request::OverwriteReplica { name } => {
                 let replicas = self
                     .meter
-                    .invited
+                    .safeguards.invited
                     .get()
                     .ok_or("this server has no invited replica")?;
                 Ok(replicas.overwrite(&name)?.into())

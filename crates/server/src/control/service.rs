@@ -17,7 +17,7 @@ use super::protocol::{LINE_MAX, NoLine, Reply, read_line, write_line};
 use super::requests::{Backend, answer};
 use super::socket_file::{SocketFile, name_for};
 use crate::program::periodic::{self, Trigger};
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 
 /// The control socket of a server, which may still wait for its path.
 #[derive(Debug)]

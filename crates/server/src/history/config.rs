@@ -17,7 +17,7 @@ use crate::config::units::{GIB, show_size};
 use crate::keys::config::KeySource;
 use crate::keys::patterns;
 use crate::time;
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 
 /// Which messages the archive keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,7 +36,7 @@ pub struct Snapshot {
     pub(crate) history_file: Option<HistoryFileState>,
     pub(crate) storage: Option<crate::history::base::health::Report>,
     pub(crate) backups: Option<crate::backup::schedule::Report>,
-    pub(crate) protection: Option<crate::protection::Report>,
+    pub(crate) protection: Option<crate::replicas::protection::Report>,
     /// `None` without `--keys`.
     pub(crate) keys: Option<crate::keys::Usage>,
     /// `None` without push.

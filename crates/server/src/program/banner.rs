@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
-use crate::cli::shared::hint;
+use crate::installation::hint;
 use crate::config::Config;
 use crate::history::config::ArchiveSettings;
 use crate::program::startup::LOADED;

@@ -49,10 +49,10 @@ impl Services {
         if let Some((loaded, load)) = startup::LOADED.get() {
             reloads.push(changed_settings::watch(loaded, *load)?);
         }
-        if let Some(backups) = self.meter.backups.get() {
+        if let Some(backups) = self.meter.safeguards.backups.get() {
             reloads.extend(backups.clone().start(self.meter.clone())?);
         }
-        if let Some(monitor) = self.meter.protection.get()
+        if let Some(monitor) = self.meter.safeguards.protection.get()
             && self.config.peering.is_on()
         {
             let trigger = monitor.clone().start()?;

@@ -19,8 +19,9 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
-use crate::cli::setup;
-use crate::cli::shared::{hint, locked_file};
+use crate::installation::local_address::former_address_warning;
+use crate::installation::hint;
+use crate::installation::locked_file;
 use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
 use crate::history::config::ArchiveSettings;
 use crate::keys::KeysWatch;
@@ -30,7 +31,8 @@ use crate::program::banner::{self, Access, Banner};
 use crate::program::listen::{self, Bound};
 use crate::program::{handover, logging, restart_check, service_manager};
 use crate::tls::reload::{self, Certificates, LogLine};
-use crate::tls::self_signed::{data_directory, host_name};
+use crate::installation::data_directory;
+use crate::tls::self_signed::host_name;
 
 /// Like [`run_with_settings`], for a server that supports only the settings of [`Config`].
 pub fn run(
@@ -85,10 +87,10 @@ fn run_with_loader(
     let start_log = || logging::start(settings.config.log_format, filter.as_deref());
     let logging = with_panic_handler(on_panic.clone(), start_log);
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
-    let unused = setup::unused_config_warning(&settings, &env);
+    let unused = hint::unused_config_warning(&settings, &env);
     for warning in unused
         .into_iter()
-        .chain(setup::former_address_warning(&settings))
+        .chain(former_address_warning(&settings))
     {
         tracing::warn!("{warning}");
     }

@@ -1,6 +1,6 @@
 //! What `--check-config` says about the files of push.
 
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 
 use crate::push::key::ServerKey;
 use crate::push::store::format;

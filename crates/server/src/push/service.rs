@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::program::periodic::Trigger;
 use crate::program::startup::Startup;
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 use mles_sansio::history::Deletion;
 use mles_sansio::push::{Cause, Input, Output, Subscription};
 

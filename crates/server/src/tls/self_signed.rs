@@ -4,7 +4,6 @@
 //! One file holds the certificate and the key, and is replaced atomically: two servers that start at once never mix
 //! pairs.
 
-use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::net::IpAddr;
@@ -18,6 +17,7 @@ use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, K
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName};
 
+pub use crate::installation::data_directory;
 use crate::tls::server::{Identity, since_1970};
 
 /// Where the certificate comes from.
@@ -121,19 +121,6 @@ pub fn local_certificate(
         }
     };
     Ok((identity, origin))
-}
-
-/// The data directory of Mles: `$XDG_DATA_HOME/mles` or `~/.local/share/mles`. `None` if neither variable is an
-/// absolute path.
-pub fn data_directory(env: &dyn Fn(&str) -> Option<OsString>) -> Option<PathBuf> {
-    let absolute = |name| {
-        env(name)
-            .map(PathBuf::from)
-            .filter(|path| path.is_absolute())
-    };
-    let data =
-        absolute("XDG_DATA_HOME").or_else(|| Some(absolute("HOME")?.join(".local/share")))?;
-    Some(data.join("mles"))
 }
 
 /// The certificates in `directory`. Only who can read the private keys can read them.

@@ -14,7 +14,7 @@ use crate::history::handle::History;
 use crate::history::handle::reading::Replay;
 use crate::history::readers::remote::wire::{self, Signer};
 use crate::inbox::{Arrival, Inbox, Message};
-use crate::invited;
+use crate::replicas::invited;
 use mles_common::client::link::Link;
 use mles_common::io::network::ipv6_bits;
 use mles_connection::admission::{Accepted, refusals};

@@ -8,7 +8,7 @@ use super::channels::Channels;
 use super::message::{Request, from_bytes, is_read, redirect_to_folder};
 use super::requests::Reply;
 use super::{Web, changed_link};
-use crate::invited;
+use crate::replicas::invited;
 
 /// The first route that returns a reply answers the request (Q1.2).
 const ROUTES: &[Route] = &[

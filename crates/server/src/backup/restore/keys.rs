@@ -14,7 +14,7 @@ use super::source::Source;
 use super::{Choice, Restore, Stop};
 use crate::backup::bundle::{self, Bundle, Named, SETTINGS, parse_keys};
 use crate::backup::record::Record;
-use crate::invited::list;
+use crate::replicas::invited::list;
 use crate::keys::KeyList;
 use crate::user::User;
 

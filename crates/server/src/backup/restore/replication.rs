@@ -10,9 +10,9 @@ use super::{Choice, Keys, Report, Restore, Stop};
 use crate::backup::at;
 use crate::backup::bundle::{Bundle, CONFIG, DATA};
 use crate::backup::record::Record;
-use crate::invited::copy::{self, Version};
-use crate::invited::follower::Access;
-use crate::invited::receipts;
+use crate::replicas::invited::copy::{self, Version};
+use crate::replicas::invited::follower::Access;
+use crate::replicas::invited::receipts;
 
 impl Restore<'_> {
     pub(super) fn stage_replication(

@@ -222,7 +222,7 @@ impl<'a, 'r> Plan<'a, 'r> {
     }
 
     fn list_replicas(&mut self, saved: &[u8]) {
-        for name in crate::invited::list::names(saved) {
+        for name in crate::replicas::invited::list::names(saved) {
             self.report.notes.push(format!(
                 "The replica {name} may copy all messages and keys. If you have removed it since the backup, run \
                  'mles replica remove {name}' before you start the server."

@@ -8,18 +8,19 @@ use std::process::ExitCode;
 use super::Options;
 use crate::backup::save::{self, Destination, Saved};
 use crate::backup::{daily, stall};
-use crate::cli::shared::installed::Installed;
-use crate::cli::shared::key_file_location::SERVICE_CONFIG;
+use crate::installation::Installation;
+use crate::installation::SERVICE_CONFIG;
 use crate::cli::shared::progress::with_progress;
-use crate::cli::shared::server_location::SERVICE_DIRECTORY;
-use crate::cli::shared::terminal::{one_line, say};
-use crate::cli::shared::{arguments, key_file, owner};
+use crate::installation::SERVICE_DIRECTORY;
+use crate::terminal::{one_line, say};
+use crate::installation::owner;
+use crate::cli::shared::{arguments, key_file};
 use crate::cli::{Arguments, Failure};
 use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
 use crate::control::{Client, Status};
-use crate::protection::{INCOMPLETE, complete_until};
+use crate::replicas::protection::{INCOMPLETE, complete_until};
 use crate::user::User;
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
@@ -56,7 +57,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
         None => say("Saved and verified the backup, without any messages."),
     }
     if let Some(history_file) = inventory.history_of_invited_replica() {
-        if let Some(time) = crate::invited::copy::time(history_file) {
+        if let Some(time) = crate::replicas::invited::copy::time(history_file) {
             say(&format!(
                 "This is a backup of the main server. The last change of its settings and keys arrived at {time:.0}."
             ));
@@ -125,7 +126,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     if options.server.is_given() {
         return Ok(ask(&Client::find(&options.server.resolve(env))?)?);
     }
-    let installed = Installed::find(options.config, env)?;
+    let installed = Installation::with_service(options.config, env)?;
     if installed.service.is_some()
         && Path::new(SERVICE_DIRECTORY)
             .read_dir()
@@ -139,7 +140,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     }
     let _reader = owner::of_settings(&installed.config_file)?.enter();
     let variables: Env<'_> = &|name| installed.variable(name, env);
-    let file = Some(&*installed.config_file).filter(|file| installed.is_named || file.exists());
+    let file = installed.file();
     let location = options.server.resolve_with(
         &Settings::read(inventory::arguments(file), variables)?.0,
         env,

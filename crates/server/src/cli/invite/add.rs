@@ -11,9 +11,10 @@ use mles_common::io::text;
 use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::{Invitation, InviteCommand, is_omitted_from_links};
-use crate::cli::shared::locked_file::{LockedFile, remove_leftover};
-use crate::cli::shared::terminal::say;
-use crate::cli::shared::{hint, key_file, qr_code};
+use crate::installation::locked_file::{LockedFile, remove_leftover};
+use crate::terminal::say;
+use crate::installation::hint;
+use crate::cli::shared::{key_file, qr_code};
 use crate::encoded_text;
 use crate::keys::edit::KeyText;
 use crate::keys::labels;

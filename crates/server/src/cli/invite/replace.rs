@@ -6,9 +6,10 @@ use mles_sansio::access::{Rights, Rule};
 
 use super::add::{print_link, private_note, show_notes};
 use super::{Invitation, KeysToReplace};
-use crate::cli::shared::locked_file::LockedFile;
-use crate::cli::shared::terminal::say;
-use crate::cli::shared::{hint, key_file};
+use crate::installation::locked_file::LockedFile;
+use crate::terminal::say;
+use crate::installation::hint;
+use crate::cli::shared::{key_file};
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
 

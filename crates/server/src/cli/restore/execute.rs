@@ -8,11 +8,13 @@ use std::process::{Command, ExitCode};
 use super::Options;
 use crate::backup::restore::{self, Choice, Keys, Report, Restore, Stop, newest};
 use crate::backup::restore_journal;
-use crate::cli::setup::installation::Installation;
-use crate::cli::shared::installed::Installed;
+use crate::installation::Launcher;
+use crate::installation::Installation;
 use crate::cli::shared::progress::with_progress;
-use crate::cli::shared::terminal::say;
-use crate::cli::shared::{arguments, hint, key_file, owner};
+use crate::terminal::say;
+use crate::installation::hint;
+use crate::installation::owner;
+use crate::cli::shared::{arguments, key_file};
 use crate::cli::{Arguments, Failure};
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
@@ -20,14 +22,14 @@ use crate::config::{Exit, Settings};
 use crate::control::{Client, Location};
 use crate::history::file::lock::Lock;
 use crate::program::banner::shell_word;
-use crate::tls::self_signed::data_directory;
+use crate::installation::data_directory;
 use crate::user::User;
 
 const NO_DIRECTORY: &str = "there is no data directory: set HOME or XDG_DATA_HOME";
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
-    let installed = Installed::find(options.config.clone(), env)?;
+    let installed = Installation::with_service(options.config.clone(), env)?;
     let config_file = &*installed.config_file;
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let failed = |why| format!("nothing was restored: {why}");
@@ -85,7 +87,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
 
 fn replace_files(
     options: &Options,
-    installed: &Installed,
+    installed: &Installation,
     env: Env<'_>,
     has_stopped: &Cell<bool>,
 ) -> Result<Report, Stop> {
@@ -192,7 +194,7 @@ fn require_no_server(restore: &Restore<'_>) -> Result<(), String> {
 }
 
 /// The user of the service, or else the owner of the data directory, as in a container.
-fn owner(installed: &Installed, env: Env<'_>) -> Result<User, String> {
+fn owner(installed: &Installation, env: Env<'_>) -> Result<User, String> {
     if installed.service.is_some() && !User::CALLER.is_root() {
         return Err(
             "run this command with sudo, or give --config FILE to restore a server of your own"
@@ -244,7 +246,7 @@ fn offer(choice: &Choice, options: &Options) {
 }
 
 /// Prints what would keep the server from starting here, such as an address of the former machine.
-fn check_settings(installed: &Installed) -> bool {
+fn check_settings(installed: &Installation) -> bool {
     // The server's user can run the program by this path, even if it can't reach the program's folder.
     let mut command = Command::new("/proc/self/exe");
     command.arg0("mles").arg("--check-config");
@@ -272,5 +274,5 @@ fn start_command(config_file: &Path, env: Env<'_>) -> Result<String, Exit> {
     let page = written
         .public_url
         .unwrap_or_else(|| format!("https://{listening}"));
-    Ok(Installation::of(config_file, env).start_command(config_file, &read(env)?.0, &page))
+    Ok(Launcher::of(config_file, env).start_command(config_file, &read(env)?.0, &page))
 }

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use mles_common::io::address::Address;
 
 use super::draft::Draft;
-use super::installation::Installation;
+use crate::installation::Launcher;
 use super::{error, local_address};
 use crate::cli::invite::page_of;
 use crate::config::exit::Exit;
@@ -82,7 +82,7 @@ pub(super) fn add(
     draft: &mut Draft<'_>,
     domain: Option<&str>,
     may_change: bool,
-    installation: Installation,
+    installation: Launcher,
 ) -> Result<(), Exit> {
     let settings = draft.settings()?;
     let is_proxied = ["listen-plain", "trusted-proxy"]
@@ -91,7 +91,7 @@ pub(super) fn add(
     let certificate = ["domains", "tls-self-signed", "tls-cert"]
         .into_iter()
         .find(|key| draft.is_given(key));
-    let is_container = installation == Installation::Container;
+    let is_container = installation == Launcher::Container;
     let unknown = || {
         error(
             "the server's address is unknown: give it as DOMAIN, as in mles setup example.org or mles setup 192.168.1.20",

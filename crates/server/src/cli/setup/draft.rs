@@ -7,7 +7,7 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::error;
-use super::installation::Installation;
+use crate::installation::Launcher;
 use crate::cli::Failure;
 use crate::cli::shared::changes::Changes;
 use crate::config::document::Document;
@@ -118,7 +118,7 @@ impl<'a> Draft<'a> {
         Ok(())
     }
 
-    pub(super) fn add_features(&mut self, installation: Installation) -> Result<(), Exit> {
+    pub(super) fn add_features(&mut self, installation: Launcher) -> Result<(), Exit> {
         let config = self.settings()?.config;
         // Even a key file from MLES_KEYS is written, so that the server is closed without that variable.
         let keys = config
@@ -159,9 +159,9 @@ impl<'a> Draft<'a> {
         }
     }
 
-    pub(super) fn add_history_file(&mut self, installation: Installation, config: &Config) {
+    pub(super) fn add_history_file(&mut self, installation: Launcher, config: &Config) {
         // An existing server may already have its history in the data directory.
-        if installation == Installation::Manual
+        if installation == Launcher::Manual
             && self.before.is_empty()
             && config.history_file.is_none()
         {

@@ -7,39 +7,17 @@ use mles_common::client::link::Link;
 use mles_common::io::address::Address;
 use mles_sansio::access::Channels;
 
-use crate::cli::shared::hint;
-use crate::cli::shared::key_file_location::{SERVICE_CONFIG, default_config};
-use crate::cli::shared::server_location::{SERVICE_DIRECTORY, ServerLocation};
-use crate::cli::shared::unit::Unit;
+use crate::installation::hint;
+use crate::cli::shared::server_location::ServerLocation;
+use crate::installation::{Launcher, SERVICE_DIRECTORY, usual_config};
 use crate::config::KeySource;
 use crate::config::Settings;
 use crate::config::layer::Env;
-use crate::config::variables::IMAGE_VARIABLE;
 use crate::control::Client;
 use crate::keys::patterns;
 use crate::program::{banner, listen};
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Installation {
-    /// The service of the Debian package or the tarball.
-    Service,
-    /// One of our images.
-    Container,
-    /// The operator starts the program.
-    Manual,
-}
-
-impl Installation {
-    pub(crate) fn of(config: &Path, env: Env<'_>) -> Self {
-        if env(IMAGE_VARIABLE).is_some() {
-            Self::Container
-        } else if config == Path::new(SERVICE_CONFIG) && Unit::read(Path::new("/")).is_some() {
-            Self::Service
-        } else {
-            Self::Manual
-        }
-    }
-
+impl Launcher {
     pub(super) fn notes(self, settings: &Settings, is_running: bool) -> Vec<String> {
         let config = &settings.config;
         let is_self_signed = config.local_mode()
@@ -117,7 +95,7 @@ impl Installation {
             Some(options) => format!("{mles} restart{options}"),
             None => self.start_command(path, settings, &link.address),
         };
-        let is_default = default_config(env).as_deref() == Some(path);
+        let is_default = usual_config(env).as_deref() == Some(path);
         let config = if is_default { "" } else { &config };
         let channel = quoted(patterns::write(&Channels::One(
             link.channel.as_deref().unwrap_or("family").into(),

@@ -8,29 +8,30 @@ use mles_common::io::address::Address;
 use mles_common::tls::client_trust::show_fingerprint;
 
 use super::draft::Draft;
-use super::installation::{self, Installation};
+use super::installation;
+use crate::installation::Launcher;
 use super::write::in_directory_of;
 use crate::cli::Failure;
 use crate::cli::replica::PEER_KEY_FILE;
 use crate::cli::shared::changes::Changes;
-use crate::cli::shared::hint;
-use crate::cli::shared::installed::Installed;
-use crate::cli::shared::terminal::say;
+use crate::installation::hint;
+use crate::installation::Installation;
+use crate::terminal::say;
 use crate::config::layer::Env;
 use crate::config::units::{MIB, show_size};
 use crate::config::{Exit, Settings};
 use crate::history::base::health::FREE_MIN;
-use crate::invited::client::Client;
-use crate::invited::invitation::{self, Invitation};
-use crate::invited::wire::Terms;
+use crate::replicas::invited::client::Client;
+use crate::replicas::invited::invitation::{self, Invitation};
+use crate::replicas::invited::wire::Terms;
 use crate::tls::peer_trust::PeerTrust;
 
 const INVITATION_FILE: &str = "replica.invitation";
 
 pub(super) fn run(path: &Path, env: Env<'_>) -> Result<ExitCode, Failure> {
-    let installed = Installed::find(Some(path.to_owned()), env)?;
+    let installed = Installation::with_service(Some(path.to_owned()), env)?;
     let variables: Env<'_> = &|name| installed.variable(name, env);
-    let installation = Installation::of(path, env);
+    let installation = Launcher::of(path, env);
     let mut draft = Draft::read(path, variables)?;
     let before = draft.settings()?;
     if before.config.has_keys() || before.replicas.is_some() {

@@ -11,8 +11,9 @@ use mles_sansio::access::Rule;
 use super::SetupCommand;
 use crate::cli::invite::Invitation;
 use crate::cli::invite::add::{print_link, with_line};
-use crate::cli::shared::locked_file::{LockedFile, explain};
-use crate::cli::shared::{hint, key_file, qr_code};
+use crate::installation::locked_file::{LockedFile, explain};
+use crate::installation::hint;
+use crate::cli::shared::{key_file, qr_code};
 use crate::keys::{self, KeyList, Line};
 use crate::program::banner::shell_word;
 

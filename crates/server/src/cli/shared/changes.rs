@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use super::key_file::give_to_service;
-use super::locked_file::LockedFile;
-use super::terminal::say;
+use crate::installation::locked_file::LockedFile;
+use crate::terminal::say;
 
 /// The locked files with their previous content, which returns unless [`Changes::keep`] is called.
 #[derive(Default)]

@@ -9,13 +9,15 @@ use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
-use super::locked_file::LockedFile;
-use super::owner;
-use super::terminal::say;
+use crate::installation::locked_file::LockedFile;
+use crate::installation::owner;
+use crate::terminal::say;
 use crate::control::{Client, Location};
 use crate::keys;
 use crate::keys::edit::KeyText;
 use crate::user::User;
+
+pub(crate) const NO_FILE: &str = "no key file is given: add --keys FILE with the server's key file, or --config FILE; for a new server, run mles setup";
 
 /// The time in microseconds since 1970.
 pub(crate) fn now() -> u64 {

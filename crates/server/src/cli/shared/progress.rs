@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 
-use super::terminal::one_line;
+use crate::terminal::one_line;
 use crate::history::base::progress::{OnProgress, Progress};
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(250);

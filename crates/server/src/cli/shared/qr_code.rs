@@ -6,7 +6,7 @@ use mles_common::client::link::Link;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 
-use super::terminal::{one_line, say};
+use crate::terminal::{one_line, say};
 
 /// Scanners expect dark on light, whatever the terminal's theme is.
 const BLACK_ON_WHITE: &str = "\x1b[38;5;16;48;5;231m";

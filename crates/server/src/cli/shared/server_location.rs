@@ -8,7 +8,7 @@ use clap::Args;
 use crate::config::Settings;
 use crate::config::layer::Env;
 use crate::control::Location;
-use crate::tls::self_signed::data_directory;
+use crate::installation;
 
 // A doc comment would replace the description of each command that uses this.
 #[derive(Args, Default)]
@@ -38,16 +38,12 @@ impl ServerLocation {
 
     pub(crate) fn resolve(self, env: &dyn Fn(&str) -> Option<OsString>) -> Location {
         let port = self.port;
-        let variable = env("MLES_CONTROL").filter(|path| port.is_none() && !path.is_empty());
+        let variable = installation::variable("MLES_CONTROL", env).filter(|_| port.is_none());
         if let Some(path) = self.control.or(variable.map(PathBuf::from)) {
             return Location::Socket(path);
         }
-        let mut directories = Vec::from_iter(data_directory(env));
-        directories.push(SERVICE_DIRECTORY.into());
-        directories.dedup();
+
+        let directories = installation::socket_directories(env);
         Location::Search { directories, port }
     }
 }
-
-/// The data directory of the packaged service.
-pub(crate) const SERVICE_DIRECTORY: &str = "/var/lib/mles";

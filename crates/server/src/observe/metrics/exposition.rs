@@ -10,7 +10,7 @@ use mles_sansio::{Closing, Violation};
 
 use super::{INFALLIBLE, Snapshot};
 use crate::observe::refusals::Cause;
-use crate::protection::Report;
+use crate::replicas::protection::Report;
 
 impl Snapshot {
     /// The text for Prometheus.

@@ -9,12 +9,10 @@ use mles_sansio::history::RepairStatus;
 use mles_sansio::{Closing, Name, Node};
 
 use super::{HistoryFile, NodeCounters, Process, PushCounters, Snapshot, TreePosition};
-use crate::backup::schedule::Backups;
 use crate::config::Config;
-use crate::invited::Follower;
 use crate::keys::{KeyCounters, Usage, WatchedKeys};
 use crate::program::periodic::Trigger;
-use crate::protection::{Monitor, Report};
+use crate::safeguards::Safeguards;
 use crate::tls::CertificateResolver;
 
 /// The source of all metrics.
@@ -30,18 +28,11 @@ pub struct Meter {
     keys: Option<Arc<KeyCounters>>,
     /// Empty, unless a program uses the [interface of version 0.1](crate::released).
     pub(crate) released_keys: OnceLock<WatchedKeys>,
-    /// Empty if the server is a part of another program.
-    pub(crate) backups: OnceLock<Arc<Backups>>,
-    /// Empty without the setting `replicas`.
-    pub(crate) invited: OnceLock<Arc<crate::invited::Replicas>>,
+    pub(crate) safeguards: Safeguards,
     push: OnceLock<Arc<PushCounters>>,
     /// After the last iteration of the node. Readers and the node never wait for each other.
     node: Mutex<NodeCounters>,
-    /// `None` unless this server is an invited replica.
-    pub(crate) follower: Mutex<Option<Arc<Follower>>>,
-    /// Empty without an archive.
-    pub(crate) protection: OnceLock<Arc<Monitor>>,
-    /// Wakes that monitor's thread when a link begins, ends, or finishes its first comparison.
+    /// Wakes the thread that monitors the replicas when a link begins, ends, or finishes its first comparison.
     pub(crate) on_link_change: OnceLock<Trigger>,
 }
 
@@ -59,12 +50,9 @@ impl Meter {
             certificates: None,
             keys: None,
             released_keys: OnceLock::new(),
-            backups: OnceLock::new(),
-            invited: OnceLock::new(),
+            safeguards: Safeguards::default(),
             push: OnceLock::new(),
             node: Mutex::default(),
-            follower: Mutex::default(),
-            protection: OnceLock::new(),
             on_link_change: OnceLock::new(),
         }
     }
@@ -157,31 +145,15 @@ impl Meter {
             .then(|| self.history_file.report(&Default::default()));
         Snapshot {
             storage,
-            backups: self.backups.get().map(|backups| backups.report()),
+            backups: self.safeguards.backups.get().map(|backups| backups.report()),
             ..self.snapshot()
         }
-    }
-
-    /// The state of all copies of the archive and the settings. It may wait for the disk.
-    pub(crate) fn replication(&self) -> Option<Report> {
-        let mut report = self.protection.get().map(|monitor| monitor.report());
-        if let Some(follower) = &*lock(&self.follower) {
-            report.get_or_insert_default().own_settings = Some(follower.state());
-        }
-        if let Some(replicas) = self.invited.get() {
-            let report = report.get_or_insert_default();
-            match replicas.states() {
-                Ok(states) => report.invited = states,
-                Err(why) => report.list_error = Some(why),
-            }
-        }
-        report
     }
 
     /// The text for Prometheus. It may wait for the disk.
     pub(crate) fn exposition(&self) -> String {
         let snapshot = Snapshot {
-            protection: self.replication(),
+            protection: self.safeguards.replication(),
             ..self.snapshot_with_storage()
         };
         snapshot.exposition()
@@ -207,7 +179,7 @@ impl Meter {
             history_file: self.has_history_file.then(|| self.history_file.state()),
             storage: None,
             backups: None,
-            protection: self.protection.get().map(|monitor| monitor.report()),
+            protection: self.safeguards.protection.get().map(|monitor| monitor.report()),
             keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,

@@ -3,8 +3,8 @@
 use std::io::Read;
 
 use super::Channels;
-use crate::invited::service::Refusal;
-use crate::invited::wire::REQUEST_MAX;
+use crate::replicas::invited::service::Refusal;
+use crate::replicas::invited::wire::REQUEST_MAX;
 use crate::web::message::{Body, Request, Response};
 
 impl Channels {

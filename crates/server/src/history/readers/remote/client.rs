@@ -1,23 +1,16 @@
 //! The HTTPS connections to the archive server.
 
-use std::io::{BufReader, Write};
-use std::net::TcpStream;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::connect;
-use mles_common::http::host;
 use mles_common::io::address::Address;
 use mles_common::io::clock::Clock;
-use mles_common::io::deadline::{DeadlineStream, connect_tls};
 use mles_common::io::thread::lock;
-use mles_common::tls::client_trust::TrustHints;
 use mles_sansio::Key;
-use rustls::{ClientConnection, Stream};
 
 use super::wire::{self, Answer, PATH, Query, Signer};
 use crate::history::base::unavailable::Unavailable;
-use crate::peers::fetch::{read_body, read_status};
+use crate::peers::https::{self, Connection, Limits};
 use crate::peers::registry::PeerRegistry;
 use crate::tls::peer_trust::SystemRoots;
 
@@ -53,8 +46,6 @@ pub(super) struct Client {
     returned: Condvar,
 }
 
-type Connection = (TcpStream, ClientConnection);
-
 #[derive(Debug, Default)]
 struct Pool {
     idle: Vec<Connection>,
@@ -76,13 +67,7 @@ impl Client {
 
     pub(super) fn ask(&self, channel: &str, query: &Query) -> Result<Answer, Unavailable> {
         let idle = self.borrow()?;
-        let body = self.signer.request(Clock::new().now().unix, channel, query);
-        let head = format!(
-            "POST /mles{PATH} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n\r\n",
-            host(&self.address),
-            body.len()
-        );
-        let request = [head.as_bytes(), &body].concat();
+        let request = self.signer.request(Clock::new().now().unix, channel, query);
         let began = Instant::now();
         let deadline = began + TIMEOUT;
         // The server may have closed an idle connection. A query changes nothing, so it can be repeated.
@@ -134,33 +119,29 @@ impl Client {
 
     fn dial(&self, deadline: Instant) -> Result<Connection, String> {
         let config = self.peers.tls(SystemRoots::Fallback)?;
-        let socket = connect(&self.address, deadline, &|| false)?;
-        socket.set_nodelay(true).map_err(|it| it.to_string())?;
-        let tls = connect_tls(&socket, &self.address, config, TrustHints::PEERS, deadline)?;
-        Ok((socket, tls))
+        let socket = https::dial(&self.address, deadline)?;
+        Connection::new(socket, &self.address, config, deadline)
     }
 }
 
 /// Sends a request, and returns the connection with the body of the response.
 fn exchange(
-    (socket, mut tls): Connection,
+    mut connection: Connection,
     request: &[u8],
     deadline: Instant,
 ) -> Result<(Connection, Vec<u8>), String> {
-    let mut timed = DeadlineStream::new(&socket, deadline);
-    let mut stream = Stream::new(&mut tls, &mut timed);
-    let sent = stream.write_all(request).and_then(|()| stream.flush());
-    sent.map_err(|error| format!("it closed the connection ({error})"))?;
-    let mut input = BufReader::new(stream);
-    let (status, framing) = read_status(&mut input)?;
-    let body = match status {
-        200 => read_body(&mut input, framing, ANSWER_MAX)?,
-        400 => return Err(OTHER_VERSION.to_owned()),
-        403 => return Err(REFUSED.to_owned()),
-        404 => return Err(NO_ARCHIVE.to_owned()),
-        status => return Err(format!("it answers with HTTP {status}")),
+    let limits = Limits {
+        deadline,
+        body_time: Duration::ZERO,
+        body_bytes: ANSWER_MAX,
     };
-    Ok(((socket, tls), body))
+    match connection.post(&format!("/mles{PATH}"), request, &limits)? {
+        Ok(body) => Ok((connection, body)),
+        Err(400) => Err(OTHER_VERSION.to_owned()),
+        Err(403) => Err(REFUSED.to_owned()),
+        Err(404) => Err(NO_ARCHIVE.to_owned()),
+        Err(status) => Err(format!("it answers with HTTP {status}")),
+    }
 }
 
 /// The errors that waiting does not fix.

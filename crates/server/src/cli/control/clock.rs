@@ -3,13 +3,13 @@
 use std::process::ExitCode;
 
 use mles_connection::json::time;
-use mles_server::control::Client;
-use mles_server::internal::terminal::confirm;
-use mles_server::internal::{read_clock, trust_clock};
+use crate::control::Client;
+use crate::terminal::confirm;
+use crate::control::clock::{read_clock, trust_clock};
 use serde_json::json;
 
 use super::output::{duration, report};
-use crate::say;
+use crate::terminal::say;
 
 pub(super) fn trust(
     server: &Client,

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::process::ExitCode;
 
 use jiff::Timestamp;
-use mles_server::control::{ChannelRow, ClientRow, MessageRow};
+use crate::control::{ChannelRow, ClientRow, MessageRow};
 
 use super::output::{NAME_WIDTH, cell, in_units, json, print, size, table};
 
@@ -98,7 +98,7 @@ pub(super) fn messages(rows: &[MessageRow], is_json: bool) -> Result<ExitCode, S
 }
 
 fn in_one_line(text: &str) -> String {
-    Vec::from_iter(crate::show::without_sequence(text).lines()).join(" ")
+    Vec::from_iter(crate::alert_text::without_sequence(text).lines()).join(" ")
 }
 
 /// It is never cut off, because the operator types it into the next command.

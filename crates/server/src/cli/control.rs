@@ -4,12 +4,12 @@
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use mles_server::config::{ControlCommand, ControlTask};
-use mles_server::control::{Client, ClientFilter, Location, Restarted};
-use mles_server::internal::has_label;
+use crate::config::{ControlCommand, ControlTask};
+use crate::control::{Client, ClientFilter, Location, Restarted};
+use crate::control::preview::has_label;
 use serde_json::json;
 
-use crate::say;
+use crate::terminal::say;
 
 mod clock;
 mod copies;
@@ -42,7 +42,6 @@ pub(crate) fn run(command: &ControlCommand) -> Result<ExitCode, String> {
         ControlTask::TrustClock { is_confirmed } => {
             clock::trust(&server()?, *is_confirmed, is_json)
         }
-        _ => Err("this program does not support the command".to_owned()),
     }
 }
 

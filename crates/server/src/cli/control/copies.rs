@@ -1,6 +1,6 @@
 //! The lines of `mles status` that say what a dead disk would cost.
 
-use mles_server::control::{CopyStatus, CoverageStatus};
+use crate::control::{CopyStatus, CoverageStatus};
 
 use super::output::counted;
 

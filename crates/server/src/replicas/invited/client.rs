@@ -1,22 +1,18 @@
 //! A replica's HTTPS connection to its main server.
 
-use std::io::{BufReader, Write};
 use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::connect;
-use mles_common::http::host;
 use mles_common::io::address::Address;
-use mles_common::io::deadline::{DeadlineStream, connect_tls};
 use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
 use mles_common::tls::{fingerprint, parse_fingerprint};
-use rustls::{ClientConfig, ClientConnection, Stream};
+use rustls::ClientConfig;
 
 use super::invitation::{Invitation, new_secret};
 use super::wire::{self, Challenge, PATH, Report, Request, Terms};
 use super::{copy, to_json};
-use crate::peers::fetch::{read_body, read_status};
+use crate::peers::https::{self, Connection, Limits};
 use crate::peers::registry::DIAL_TIMEOUT;
 use crate::tls::peer_trust::{PeerTrust, SystemRoots};
 
@@ -39,8 +35,6 @@ impl From<String> for Error {
         Self::Other(why)
     }
 }
-
-type Connection = (TcpStream, ClientConnection);
 
 pub(crate) struct Client<'a> {
     pub(crate) address: &'a Address,
@@ -144,7 +138,7 @@ impl Client<'_> {
             self.dial()?,
             client_config(&Trust::Anyone, TrustHints::PEERS)?,
         )?;
-        let shown = connection.1.peer_certificates().and_then(<[_]>::first);
+        let shown = connection.certificate();
         let challenge = self.challenge(fingerprint(shown.ok_or(Error::OtherVersion)?))?;
         let proof = self.exchange(
             &mut connection,
@@ -158,22 +152,16 @@ impl Client<'_> {
     }
 
     fn dial(&self) -> Result<TcpStream, String> {
-        Ok(connect(
-            self.address,
-            Instant::now() + DIAL_TIMEOUT,
-            &|| false,
-        )?)
+        https::dial(self.address, Instant::now() + DIAL_TIMEOUT)
     }
 
     fn encrypt(&self, socket: TcpStream, config: Arc<ClientConfig>) -> Result<Connection, String> {
-        let deadline = Instant::now() + DIAL_TIMEOUT;
-        let tls = connect_tls(&socket, self.address, config, TrustHints::PEERS, deadline)?;
-        Ok((socket, tls))
+        Connection::new(socket, self.address, config, Instant::now() + DIAL_TIMEOUT)
     }
 
     fn exchange(
         &self,
-        (socket, tls): &mut Connection,
+        connection: &mut Connection,
         request: &Request,
         max: usize,
     ) -> Result<Vec<u8>, Error> {
@@ -181,27 +169,17 @@ impl Client<'_> {
             "" => "/mles",
             page => page,
         };
-        let body = to_json(request);
-        let head = format!(
-            "POST {page}{PATH} HTTP/1.1\r\nHost: {}\r\nContent-Length: {}\r\n\r\n",
-            host(self.address),
-            body.len()
-        );
-        let mut timed = DeadlineStream::new(&*socket, Instant::now() + DIAL_TIMEOUT);
-        let mut stream = Stream::new(tls, &mut timed);
-        let sent = stream
-            .write_all(&[head.as_bytes(), &body].concat())
-            .and_then(|()| stream.flush());
-        sent.map_err(|error| format!("it closed the connection ({error})"))?;
-        let mut input = BufReader::new(stream);
-        let (status, framing) = read_status(&mut input)?;
-        *input.get_mut().sock = DeadlineStream::new(&*socket, Instant::now() + BODY_TIMEOUT);
-        match status {
-            200 => Ok(read_body(input, framing, max)?),
-            400 | 404 | 405 => Err(Error::OtherVersion),
-            403 => Err(Error::NotInvited),
-            409 => Err(Error::OtherCertificate),
-            _ => Err(format!("it answers with HTTP {status}: run 'mles status' there").into()),
-        }
+        let limits = Limits {
+            deadline: Instant::now() + DIAL_TIMEOUT,
+            body_time: BODY_TIMEOUT,
+            body_bytes: max,
+        };
+        let response = connection.post(&format!("{page}{PATH}"), &to_json(request), &limits)?;
+        response.map_err(|status| match status {
+            400 | 404 | 405 => Error::OtherVersion,
+            403 => Error::NotInvited,
+            409 => Error::OtherCertificate,
+            _ => format!("it answers with HTTP {status}: run 'mles status' there").into(),
+        })
     }
 }

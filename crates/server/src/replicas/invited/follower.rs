@@ -19,7 +19,7 @@ use super::wire::{self, Report, Update, Verdict};
 use super::{State, to_json};
 use crate::backup::lineage::Lineage;
 use crate::backup::{at, bundle};
-use crate::cli::shared::terminal::one_line;
+use crate::terminal::one_line;
 use crate::config::{Config, KeySource};
 use crate::peers::registry::PeerRegistry;
 use crate::program::periodic::{self, Trigger};

@@ -4,13 +4,13 @@ use std::fs;
 use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 
-use crate::cli::shared::hint;
+use super::hint;
 use crate::config::Settings;
 use crate::config::variables::IMAGE_VARIABLE;
 use crate::program::banner::shell_word;
 
 /// The address of the default route.
-pub(super) fn find() -> Option<IpAddr> {
+pub(crate) fn find() -> Option<IpAddr> {
     facing_router(&fs::read_to_string("/proc/net/route").ok()?)
 }
 

@@ -3,15 +3,16 @@
 use std::process::ExitCode;
 
 use mles_common::io::text;
-use mles_server::config::KeysToRevoke;
-use mles_server::control::{Client, ClientFilter, Location};
-use mles_server::internal::locked_file::LockedFile;
-use mles_server::internal::{KeyText, key_file};
-use mles_server::keys::Revocation;
+use crate::config::KeysToRevoke;
+use crate::control::{Client, ClientFilter, Location};
+use crate::installation::locked_file::LockedFile;
+use crate::cli::shared::key_file;
+use crate::keys::edit::KeyText;
+use crate::keys::Revocation;
 use serde_json::json;
 
 use super::output::{counted, report};
-use crate::say;
+use crate::terminal::say;
 
 pub(super) fn run(
     keys: &KeysToRevoke,
@@ -68,8 +69,10 @@ fn count_sessions(server: &Client, revocation: &Revocation) -> Result<u64, Strin
     names.sort();
     names.dedup();
     let counts = names.into_iter().map(|who| {
-        let mut filter = ClientFilter::default();
-        filter.who = Some(who.clone());
+        let filter = ClientFilter {
+            who: Some(who.clone()),
+            ..ClientFilter::default()
+        };
         let clients = server.clients(&filter)?;
         Ok(clients.iter().filter(|it| it.via != "http").count() as u64)
     });

@@ -5,10 +5,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 
-use super::server_location::SERVICE_DIRECTORY;
 use super::unit::Unit;
 use crate::config::variables::IMAGE_VARIABLE;
-use crate::tls::self_signed::data_directory;
+use super::{SERVICE_DIRECTORY, data_directory};
 use crate::user::{Ids, User};
 
 /// The user who could redirect this path, or else the caller.

@@ -164,7 +164,7 @@ mod tests {
             (
                 "lib",
                 "mles.service",
-                include_str!("../../../../../packaging/mles.service"),
+                include_str!("../../../../packaging/mles.service"),
             ),
             (
                 "lib",

@@ -15,7 +15,7 @@ use rustix::fs::{
 use rustix::io::Errno;
 
 use super::owner;
-use super::terminal::say;
+use crate::terminal::say;
 use crate::keys::BYTES_MAX;
 use crate::user::User;
 

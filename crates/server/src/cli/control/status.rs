@@ -4,15 +4,15 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use jiff::Timestamp;
-use mles_server::control::{
+use crate::control::{
     ArchiveStatus, BackupStatus, CertificateStatus, Client, ComparisonStatus, HistoryStatus,
     Location, Status,
 };
 use serde_json::json;
 
 use super::output::{counted, describe, duration, json, print, size};
-use crate::say;
-use crate::show::one_line;
+use crate::terminal::say;
+use crate::terminal::one_line;
 
 pub(super) fn run(location: &Location, is_json: bool) -> Result<ExitCode, String> {
     let status = match Client::find(location).and_then(|server| server.status()) {
@@ -255,9 +255,11 @@ mod tests {
 
     #[test]
     fn a_file_that_is_not_open_is_not_called_empty() {
-        let mut status = HistoryStatus::default();
-        status.file = Some("history.db".to_owned());
-        status.file_bytes = Some(0);
+        let status = HistoryStatus {
+            file: Some("history.db".to_owned()),
+            file_bytes: Some(0),
+            ..HistoryStatus::default()
+        };
         assert!(!history(&status).contains(" in history.db"));
     }
 }

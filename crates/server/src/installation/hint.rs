@@ -3,7 +3,9 @@
 use std::ffi::OsString;
 use std::path::{PathBuf, absolute};
 
-use super::key_file_location::default_config;
+use super::{data_directory, usual_config};
+use crate::config::Settings;
+use crate::config::layer::Env;
 use crate::config::variables::IMAGE_VARIABLE;
 use crate::program::banner::{self, shell_word};
 use crate::user::User;
@@ -33,7 +35,7 @@ pub(crate) fn program() -> String {
 /// A command for the same configuration and key file as this process.
 pub(crate) fn command(words: &str) -> String {
     let keys = file("--keys", "MLES_KEYS");
-    let usual = default_config(&|name| std::env::var_os(name)).filter(|_| keys.is_none());
+    let usual = usual_config(&|name| std::env::var_os(name)).filter(|_| keys.is_none());
     let config = file("--config", "MLES_CONFIG").filter(|path| Some(path) != usual.as_ref());
     let mut command = format!("{} {words}", program());
     for (option, path) in [("--config", config), ("--keys", keys)] {
@@ -56,8 +58,20 @@ pub(crate) fn show_links(who: &str) -> String {
 
 /// The configuration file that this process reads, if any.
 pub(crate) fn config_file() -> Option<PathBuf> {
-    let usual = default_config(&|name| std::env::var_os(name));
+    let usual = usual_config(&|name| std::env::var_os(name));
     file("--config", "MLES_CONFIG").or(usual.filter(|_| file("--keys", "MLES_KEYS").is_none()))
+}
+
+/// Warns an operator who has run `mles setup`, but starts an open server without that configuration.
+pub(crate) fn unused_config_warning(settings: &Settings, env: Env<'_>) -> Option<String> {
+    let path = data_directory(env)?.join("mles.toml");
+    let is_unused = settings.file.is_none() && !settings.config.has_keys() && path.exists();
+    is_unused.then(|| {
+        format!(
+            "this server requires no key, because it does not use the settings from mles setup; to use them, add --config {}",
+            shell_word(path.display().to_string())
+        )
+    })
 }
 
 fn file(option: &str, variable: &str) -> Option<PathBuf> {

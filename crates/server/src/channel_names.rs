@@ -3,7 +3,8 @@
 use unicode_normalization::is_nfc;
 
 /// Writes characters that print nothing as codes. In a name with decomposed letters, all that are not ASCII are codes.
-pub(crate) fn spell(name: &str) -> String {
+#[must_use]
+pub fn spell(name: &str) -> String {
     let is_composed = is_nfc(name);
     let mut spelled = String::with_capacity(name.len());
     for (at, c) in name.char_indices() {

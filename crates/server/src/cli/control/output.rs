@@ -4,12 +4,11 @@ use std::fmt::Write as _;
 use std::io::{self, BufWriter, Write};
 use std::process::ExitCode;
 
-use mles_server::control::ClientFilter;
+use crate::control::ClientFilter;
 use serde::Serialize;
 
-use crate::after_write;
 use crate::channel_names::{is_visible, spell};
-use crate::show::one_line;
+use crate::terminal::one_line;
 
 /// The characters of a name in a table.
 pub(super) const NAME_WIDTH: usize = 32;
@@ -30,8 +29,12 @@ pub(super) fn print(lines: impl IntoIterator<Item = String>) -> Result<ExitCode,
     let written = lines
         .into_iter()
         .try_for_each(|it| writeln!(stdout, "{it}"));
-    let failed = after_write(written.and_then(|()| stdout.flush())).break_value();
-    failed.unwrap_or(Ok(ExitCode::SUCCESS))
+    match written.and_then(|()| stdout.flush()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(format!("can't write to stdout: {error}"))
+        }
+        Ok(()) | Err(_) => Ok(ExitCode::SUCCESS),
+    }
 }
 
 /// One line of JSON, with escapes for control characters and invisible characters.

@@ -7,7 +7,7 @@ use mles_sansio::internal::protection::{Coverage, Lack, Profile};
 use super::partners::{Partner, Role};
 use crate::config::units::show_size;
 use crate::control::{CopyStatus, CoverageStatus, LackStatus};
-use crate::invited;
+use crate::replicas::invited;
 
 /// In microseconds.
 const MINUTE: u64 = 60_000_000;

@@ -41,7 +41,6 @@ pub struct Node {
     bridges: Bridges,
     subscribers: Subscribers,
     silence: Watches,
-    given_rules: ext::access::GivenRules,
     deletion_rates: ext::deletion::DeletionRates,
     /// The node reports no eviction before this time.
     quiet_until: Instant,
@@ -61,7 +60,6 @@ impl Node {
         Self {
             sessions: Sessions::default(),
             peering: Peering::default(),
-            given_rules: ext::access::GivenRules::default(),
             bridges: Bridges::new(seed, &config.bridges),
             subscribers: Subscribers::default(),
             silence: Watches::default(),

@@ -15,9 +15,9 @@ use mles_server::history::contents::{ChannelSummary, channels};
 use mles_server::internal::{HistoryRequest, back_up, check, export, forget};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
-use mles_server::internal::spell;
 use crate::progress::{self, with_progress};
 use crate::{after_write, say};
+use mles_server::internal::spell;
 
 const OPENING: &str = "Opening the file";
 

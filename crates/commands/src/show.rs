@@ -6,8 +6,8 @@ use mles_common::client::chat::{self, Names};
 use mles_connection::internal::{Content, Layout, Line};
 use mles_sansio::Kind;
 use mles_sansio::client::{Age, Delivery};
-pub(crate) use mles_server::internal::without_sequence;
 pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
+pub(crate) use mles_server::internal::without_sequence;
 
 use mles_server::internal::spell;
 

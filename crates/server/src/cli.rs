@@ -37,10 +37,10 @@ mod talk;
 mod trust_clock;
 mod who;
 
-use Action::{Client, Control, History, Run};
-use crate::terminal::exit_code;
 use crate::installation::hint;
 use crate::installation::owner;
+use crate::terminal::exit_code;
+use Action::{Client, Control, History, Run};
 
 /// In the order of the help.
 const COMMANDS: &[Row] = &[

@@ -1,7 +1,7 @@
 //! For the other crates of Mles. These items can change in any version.
 
-pub use crate::channel_names::spell;
 pub use crate::alert_text::without_sequence;
+pub use crate::channel_names::spell;
 pub use crate::cli::grant::GrantCommand;
 pub use crate::cli::history::HistoryRequest;
 pub use crate::cli::invite::KeysToReplace;
@@ -44,14 +44,14 @@ pub mod fuzz {
     #[cfg(feature = "history")]
     pub use crate::history::file::salvage::fuzz::{damaged_database, intact_database};
     pub use crate::history::readers::remote::wire::fuzz::{archive_answer, archive_request};
-    pub use crate::replicas::invited::fuzz::{
-        replica_copy, replica_invitation, replica_list, replica_message,
-    };
     pub use crate::program::handover::fuzz::{handover_blocks, handover_letter};
     #[cfg(feature = "push")]
     pub use crate::push::fuzz::{push_key, push_reply};
     #[cfg(feature = "push")]
     pub use crate::push::store::fuzz::subscriptions;
+    pub use crate::replicas::invited::fuzz::{
+        replica_copy, replica_invitation, replica_list, replica_message,
+    };
     pub use crate::time::fuzz::{age, date};
     pub use crate::web::channels::ntfy::fuzz::topics;
     pub use crate::web::channels::search::fuzz::search;

@@ -23,8 +23,6 @@ use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::readers::remote::wire::Signer;
 use crate::inbox::Inbox;
-use crate::replicas::invited::follower::Access;
-use crate::replicas::invited::{Follower, Replicas};
 use crate::keys::KeysWatch;
 use crate::memory;
 use crate::observe::metrics::Meter;
@@ -35,8 +33,10 @@ use crate::program::restart::Restarter;
 use crate::program::services::{Services, Watchers};
 use crate::program::signals::{self, Reactions, Signals, receive_signals};
 use crate::program::startup::{self, SHUTDOWN_TIMEOUT, Startup};
-use crate::replicas::protection::Monitor;
 use crate::push::Push;
+use crate::replicas::invited::follower::Access;
+use crate::replicas::invited::{Follower, Replicas};
+use crate::replicas::protection::Monitor;
 use crate::web::channels::Channels;
 use crate::web::hosting::Hosting;
 use crate::web::{SENDING_INTERVAL, Web};
@@ -198,7 +198,8 @@ impl Server {
         if is_program && startup::LOADED.get().is_some() {
             ready
                 .meter
-                .safeguards.backups
+                .safeguards
+                .backups
                 .get_or_init(|| Backups::new(settings.inventory.clone()));
         } else if settings.backup.is_some() {
             return Err(
@@ -210,7 +211,8 @@ impl Server {
         if !is_released {
             let invited_as = follower.as_deref().map(Follower::name);
             let monitor = Monitor::new(&settings, invited_as, ready.meter.history_file(), inbox);
-            let monitor = monitor.map(|monitor| &**ready.meter.safeguards.protection.get_or_init(|| monitor));
+            let monitor =
+                monitor.map(|monitor| &**ready.meter.safeguards.protection.get_or_init(|| monitor));
             enable_features(&mut ready.node, &settings, keys.as_mut(), monitor);
         }
         let history = Recorder::start(&mut ready, &settings.archive, inbox)?;

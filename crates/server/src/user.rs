@@ -13,7 +13,7 @@ use rustix::fs::{Access, AtFlags, CWD, accessat};
 use rustix::process::{Gid, getegid, geteuid, getgroups};
 
 /// Linux follows no more links than this.
-const LINKS_MAX: usize = 40;
+pub(crate) const LINKS_MAX: usize = 40;
 
 const STICKY: u32 = 0o1000;
 

@@ -72,15 +72,6 @@ impl Rules {
         self
     }
 
-    /// Messages with these dates may be older than they seem, so a `from` among them hides them all.
-    pub(crate) fn postpone_from(&mut self, dates: core::ops::RangeInclusive<u64>) {
-        for from in self.rules.iter_mut().filter_map(|rule| rule.from.as_mut()) {
-            if dates.contains(from) {
-                *from = dates.end().saturating_add(1);
-            }
-        }
-    }
-
     /// Whether the holder of a key may write to any channel.
     pub(crate) fn allows_writing(&self, key: Option<&Key>, unix: u64) -> bool {
         let own = key.and_then(|key| self.known_key(key));

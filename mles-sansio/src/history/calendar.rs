@@ -3,6 +3,7 @@
 //! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
 //! only as fast as time passes, so a large jump does not move it.
 
+use crate::access::Rules;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Instant, Now};
 
@@ -38,16 +39,18 @@ impl TrustedTime {
     }
 }
 
-/// An earlier run's clock has jumped ahead, and this run's clock is back at the time before the jump.
-/// Either the jump was an error, or this clock has not been set yet (V8.3).
+/// The store has dates that are far ahead of both the clock and the trusted time. Either an earlier
+/// run's clock was wrong, or this clock has not been set yet (V8.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Doubt {
-    /// The trusted time before the jump.
-    pub(crate) since: u64,
+    /// The stored trusted time.
+    since: u64,
     /// The latest stored date.
-    pub(crate) until: u64,
-    /// The size of the jump.
-    pub(crate) lead: u64,
+    until: u64,
+    /// The size of the earlier clock's jump, or 0 if it may not apply to this clock.
+    lead: u64,
+    /// Whether the current rules are known to have no `from` among these dates.
+    pub(crate) is_harmless: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -88,12 +91,14 @@ impl Calendar {
         self.restored = self.restored.max(newest);
         self.shown = self.shown.max(now.unix);
         if let Some(stored) = stored.filter(|_| is_unexplained)
-            && now.unix.abs_diff(stored.date) <= AHEAD_MAX
+            && newest > stored.date.saturating_add(AHEAD_MAX)
         {
+            let is_back = now.unix.abs_diff(stored.date) <= AHEAD_MAX;
             self.doubt = Some(Doubt {
                 since: stored.date,
                 until: newest,
-                lead: stored.lead,
+                lead: if is_back { stored.lead } else { 0 },
+                is_harmless: false,
             });
         }
         let known_floor = self.floor;
@@ -143,6 +148,26 @@ impl Calendar {
         self.latest = self.latest.max(now.unix.saturating_add(lead));
         self.shown = self.latest;
         self.trust(now, TrustedTime::at(now.unix));
+    }
+
+    /// Whether the doubtful dates could show a key messages from before its `from` (V8.3).
+    #[inline]
+    pub(crate) fn would_reveal(&mut self, rules: Option<&Rules>, now: Now) -> bool {
+        let is_clock_set = self.overrides(now).is_none() && now.unix >= EARLIEST;
+        let Some(doubt) = self
+            .doubt
+            .as_mut()
+            .filter(|doubt| is_clock_set && !doubt.is_harmless)
+        else {
+            return false;
+        };
+
+        let mut starts = rules
+            .into_iter()
+            .flat_map(Rules::iter)
+            .filter_map(|rule| rule.from);
+        doubt.is_harmless = !starts.any(|from| (doubt.since..=doubt.until).contains(&from));
+        !doubt.is_harmless
     }
 
     /// The least that the clock has been ahead of the trusted time since its jump, or 0.

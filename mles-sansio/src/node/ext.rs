@@ -1,6 +1,6 @@
 //! What the extensions add to the node.
 
-pub(super) mod access;
+mod access;
 pub(super) mod archive;
 pub(super) mod clock;
 pub(super) mod control;

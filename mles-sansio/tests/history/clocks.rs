@@ -221,9 +221,21 @@ fn a_doubtful_date_reveals_no_message_to_a_later_key() {
         window.unwrap().messages.len()
     };
     assert_eq!(readable(&server), 0);
-    server.step(Input::TrustClock { floor: 0 });
     server.post("m1");
     assert_eq!(readable(&server), 1);
+    server.world.advance(2 * DAY);
+    server.post("m2");
+    assert_eq!(readable(&server), 2);
+}
+
+/// V4.5, V8.3
+#[test]
+fn a_key_from_before_the_doubtful_dates_changes_no_date() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    let guest = rule("guest", Rights::Read, |rule| rule.from = Some(START - 1));
+    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
+    server.post("m1");
+    assert_eq!(correction(&server), None);
 }
 
 /// V8.3

@@ -234,7 +234,7 @@ fn an_unknown_id_of_an_earlier_run_is_no_gap_if_the_store_accounts_for_that_run(
 
 /// Z3.7
 #[test]
-fn a_dated_cursor_repeats_nothing_on_either_server_and_loses_nothing() {
+fn a_dated_cursor_is_exact_on_its_server_and_a_date_on_another() {
     let [newer, late] = messages();
     let mut home = start(9);
     let cursor = forward(&mut home, &messages()).remove(1);
@@ -245,7 +245,7 @@ fn a_dated_cursor_repeats_nothing_on_either_server_and_loses_nothing() {
     home.forward(peer, &record(C, 1, 1_300_000));
     assert_eq!(resume(&mut home, &dated).0, "c1");
 
-    // Another server cannot know that the reader has the newer message.
+    // As with any cursor, another server cannot know that the reader has a1, or that it lacks c1.
     let mut other = start(9);
     forward(&mut other, &[record(C, 1, 1_300_000), late, newer]);
     assert_eq!(resume(&mut other, &dated).0, "a1");

@@ -112,6 +112,8 @@ pub(crate) struct Ledger<'a> {
     readers: Vec<Reader>,
     /// Exception 3: a server that starts with a wrong clock, and with nothing stored, believes that clock.
     pub(crate) may_trust_wrong_clock: bool,
+    /// Exception 3: a server has restarted after its clock was ahead. That excuses no access to older messages.
+    has_unshown_dates: bool,
     /// The servers that have been down for so long that they can't confirm their clocks.
     long_downtimes: Vec<usize>,
     /// The server and the message of each damaged payload file.
@@ -215,6 +217,7 @@ impl<'a> Ledger<'a> {
             bytes: 0,
             readers: Vec::new(),
             may_trust_wrong_clock: false,
+            has_unshown_dates: false,
             long_downtimes: Vec::new(),
             damaged_payloads: Vec::new(),
             intact_archives: BTreeMap::new(),

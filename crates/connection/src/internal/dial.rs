@@ -11,6 +11,9 @@ use mles_sansio::{DialFault, DialId, Nonces, PeerId, Role};
 /// The time for a whole dial.
 pub const DIAL_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The reason for the node, and that for the log.
+type Failure = (DialFault, String);
+
 /// The client's side of the upgrade with a peer or a bridged server.
 #[derive(Debug)]
 pub struct DialHandshake {
@@ -59,10 +62,7 @@ impl DialHandshake {
     ///
     /// # Errors
     /// The response is not a valid upgrade, or the connection was closed.
-    pub fn receive(
-        &mut self,
-        bytes: &[u8],
-    ) -> Result<Option<(Role, Vec<u8>)>, (DialFault, String)> {
+    pub fn receive(&mut self, bytes: &[u8]) -> Result<Option<(Role, Vec<u8>)>, Failure> {
         let judged = self.upgrade.receive(bytes);
         let judged = judged.map_err(|error| (DialFault::NotMles, error.to_string()))?;
         let Some((response, rest)) = judged else {

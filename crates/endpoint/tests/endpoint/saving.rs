@@ -1,7 +1,9 @@
 //! The history across a restart.
 
-use mles_endpoint::Error;
-use mles_sansio::Frame;
+use std::time::Duration;
+
+use mles_endpoint::{Error, Limits};
+use mles_sansio::{Config, Frame};
 
 use crate::host::Host;
 
@@ -15,7 +17,11 @@ const VERSION_1: &[u8] = b"mles-endpoint history 1\n\
 
 #[test]
 fn the_first_format_opens() {
-    let mut host = Host::usual();
+    let config = Config {
+        history_expiry: Duration::from_secs(1000 * 365 * 86_400),
+        ..Config::default()
+    };
+    let mut host = Host::new(config, Limits::default());
     host.endpoint.restore(VERSION_1).unwrap();
 
     let (_, channel, record) = host.endpoint.node().records_after(None).next().unwrap();

@@ -13,8 +13,8 @@ use super::at;
 use crate::config::inventory::Inventory;
 use crate::config::kind::Kind;
 use crate::config::settings;
-use crate::replicas::invited::receipts;
 use crate::keys::KeyList;
+use crate::replicas::invited::receipts;
 use crate::replicas::protection::record;
 
 pub(super) const SETTINGS: &str = "settings/";

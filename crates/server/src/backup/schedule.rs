@@ -14,11 +14,11 @@ use mles_common::io::thread::{SERVICE, lock, spawn};
 
 use super::record::{Made, Record};
 use super::stall::{STALLED, Watch};
-use crate::terminal::one_line;
 use crate::config::inventory::Inventory;
 use crate::observe::metrics::Meter;
 use crate::program::periodic::{self, Trigger};
 use crate::replicas::protection::{INCOMPLETE, complete_until};
+use crate::terminal::one_line;
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY_SECONDS: i64 = 24 * 3600;
@@ -241,7 +241,8 @@ impl Backups {
 /// A backup of an invited replica is only as complete as the replica was before it.
 fn warn_of_replica(meter: &Meter) {
     let Some(report) = meter
-        .safeguards.replication()
+        .safeguards
+        .replication()
         .filter(|report| report.own_settings.is_some())
     else {
         return;

@@ -4,10 +4,10 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use crate::installation::usual_config;
 use crate::installation::owner;
-use crate::terminal::{one_line, say};
 use crate::installation::unit::Unit;
+use crate::installation::usual_config;
+use crate::terminal::{one_line, say};
 
 /// Returns `None` unless this is the service's program, and has no settings of its own to check.
 pub(super) fn run() -> Option<ExitCode> {
@@ -64,8 +64,7 @@ fn own_service() -> Option<Service> {
 
 /// Other commands find the file of `mles setup` by themselves, but the server does not.
 fn note_unchecked_file() {
-    if let Some(file) = usual_config(&|name| std::env::var_os(name)).filter(|file| file.exists())
-    {
+    if let Some(file) = usual_config(&|name| std::env::var_os(name)).filter(|file| file.exists()) {
         let file = one_line(&file.to_string_lossy());
         say(&format!(
             "note: this checks only the defaults; to check your settings, add --config '{file}'"

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use crate::config::{ControlCommand, ControlTask};
-use crate::control::{Client, ClientFilter, Location, Restarted};
 use crate::control::preview::has_label;
+use crate::control::{Client, ClientFilter, Location, Restarted};
 use serde_json::json;
 
 use crate::terminal::say;

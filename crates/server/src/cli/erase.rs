@@ -11,12 +11,12 @@ use super::shared::arguments;
 use super::shared::filter_names::name;
 use super::shared::progress::{self, with_progress};
 use super::shared::server_location::ServerLocation;
-use crate::terminal::{confirm, one_line, say};
 use super::{Arguments, Failure};
 use crate::config::Exit;
 use crate::config::layer::Env;
 use crate::control::preview::{Preview, erase_previewed, preview};
 use crate::control::{Client, EraseOutcome, Location, Matches, MessageFilter};
+use crate::terminal::{confirm, one_line, say};
 use crate::time;
 
 /// What `mles erase` does.

@@ -14,19 +14,19 @@ use mles_sansio::Key;
 use unicode_normalization::UnicodeNormalization;
 
 use super::invite::{self, is_omitted_from_links, parse_channels, reach};
-use crate::installation::locked_file::LockedFile;
 use super::shared::server_location::ServerLocation;
-use crate::terminal::{one_line, say};
-use crate::installation::settings_for_keys;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
 use crate::control::Location;
+use crate::installation::locked_file::LockedFile;
+use crate::installation::settings_for_keys;
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
 use crate::keys::grant::Grant;
 use crate::keys::patterns::{text_of, wildcard_warning};
+use crate::terminal::{one_line, say};
 
 /// Add channels to existing keys, or take channels away.
 ///

@@ -8,10 +8,10 @@ use clap::Parser;
 use mles_common::io::file::mistyped;
 
 use super::Arguments;
-use crate::installation::owner;
-use super::shared::{arguments};
+use super::shared::arguments;
 use crate::backup::{medium, stall};
 use crate::config::Exit;
+use crate::installation::owner;
 use crate::user::User;
 
 /// What `mles history` does.

@@ -14,14 +14,14 @@ use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
-use crate::installation::local_address::former_address_warning;
-use crate::installation::settings_for_keys;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::page_address::{PAGE, page_at};
 use crate::config::{Config, Exit, Settings};
 use crate::control::Location;
+use crate::installation::local_address::former_address_warning;
+use crate::installation::settings_for_keys;
 use crate::keys::{self, Line};
 use crate::program::banner;
 use crate::time;
@@ -123,8 +123,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let mistake = |line: String| Exit::mistakes(&[line]);
     let now = Timestamp::now();
     let rule = given.rule(now).map_err(mistake)?;
-    let (settings, config_file) =
-        settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
+    let (settings, config_file) = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let advice = "A key that you create with --from now can't.";
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
     let replace = given.replace.then(|| KeysToReplace {
@@ -183,11 +182,7 @@ pub(super) fn invitation_for_operator(
     };
     let rule = options.rule(Timestamp::now())?;
     Ok(Invitation {
-        file: settings
-            .config
-            .keys
-            .clone()
-            .ok_or(key_file::NO_FILE)?,
+        file: settings.config.keys.clone().ok_or(key_file::NO_FILE)?,
         shared_key: settings.config.key.read().unwrap_or_default(),
         link: link_for(public_page(settings)?, &rule),
         line: Line(rule),

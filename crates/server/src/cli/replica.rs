@@ -10,17 +10,17 @@ use super::invite::public_page;
 use super::setup::draft::Draft;
 use super::setup::installation::running_server;
 use super::shared::changes::Changes;
-use crate::installation::Installation;
-use crate::terminal::say;
-use crate::installation::hint;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::page_address::page_at;
 use crate::config::{KeySource, Settings};
 use crate::control::Client;
+use crate::installation::Installation;
+use crate::installation::hint;
 use crate::replicas::invited::invitation::{Invitation, new_secret};
 use crate::replicas::invited::list;
+use crate::terminal::say;
 
 /// The commands replace only a peer key in a file of this name. Any other key may be in use by ordinary peers.
 pub(super) const PEER_KEY_FILE: &str = "replica-peer.key";

@@ -8,9 +8,9 @@ use unicode_normalization::UnicodeNormalization;
 use super::Arguments;
 use super::shared::control::{self, Common, ControlCommand, ControlTask, KeysToRevoke};
 use super::shared::filter_names::unescape;
-use crate::installation::settings_for_keys;
 use crate::config::Exit;
 use crate::config::layer::Env;
+use crate::installation::settings_for_keys;
 
 /// Revoke the keys of a person or a device.
 ///

@@ -11,11 +11,11 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::shared::arguments;
-use crate::terminal::say;
 use super::{Arguments, Failure};
 use crate::config::exit::{Exit, IN_ARGUMENTS};
 use crate::config::layer::Env;
 use crate::config::page_address::page_at;
+use crate::terminal::say;
 
 /// Create a private channel and print its link.
 ///

@@ -14,8 +14,8 @@ use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
 use crate::installation::local_address::former_address_warning;
 use crate::installation::{Installation, Launcher};
-use crate::replicas::invited::invitation;
 use crate::keys::{self, KeyList, parse_who};
+use crate::replicas::invited::invitation;
 
 mod address;
 pub(super) mod draft;

@@ -107,7 +107,8 @@ impl Backend for Arc<Operator> {
             Request::OverwriteReplica { name } => {
                 let replicas = self
                     .meter
-                    .safeguards.invited
+                    .safeguards
+                    .invited
                     .get()
                     .ok_or("this server has no invited replica")?;
                 Ok(replicas.overwrite(&name)?.into())

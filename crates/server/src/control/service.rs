@@ -16,8 +16,8 @@ use mles_connection::accept::{Listener, Listening};
 use super::protocol::{LINE_MAX, NoLine, Reply, read_line, write_line};
 use super::requests::{Backend, answer};
 use super::socket_file::{SocketFile, name_for};
-use crate::program::periodic::{self, Trigger};
 use crate::installation::data_directory;
+use crate::program::periodic::{self, Trigger};
 
 /// The control socket of a server, which may still wait for its path.
 #[derive(Debug)]

@@ -14,10 +14,10 @@ use crate::config::Config;
 use crate::config::check::{Check, joined};
 use crate::config::layer::Env;
 use crate::config::units::{GIB, show_size};
+use crate::installation::data_directory;
 use crate::keys::config::KeySource;
 use crate::keys::patterns;
 use crate::time;
-use crate::installation::data_directory;
 
 /// Which messages the archive keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]

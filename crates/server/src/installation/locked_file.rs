@@ -15,8 +15,8 @@ use rustix::fs::{
 use rustix::io::Errno;
 
 use super::owner;
-use crate::terminal::say;
 use crate::keys::BYTES_MAX;
+use crate::terminal::say;
 use crate::user::User;
 
 /// The suffix of the second file during a change.

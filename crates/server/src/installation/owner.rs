@@ -2,27 +2,37 @@
 
 use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::unit::Unit;
-use crate::config::variables::IMAGE_VARIABLE;
 use super::{SERVICE_DIRECTORY, data_directory};
-use crate::user::{Ids, User};
+use crate::config::variables::IMAGE_VARIABLE;
+use crate::user::{Ids, LINKS_MAX, User};
 
 /// The user who could redirect this path, or else the caller.
 pub(crate) fn of_path(path: &Path) -> Result<User, String> {
-    let owner = of_usual_server(path)?;
-    if owner != User::CALLER {
+    if let Some(owner) = in_usual_directory(path)? {
         return Ok(owner);
     }
 
     // A server can have its files anywhere.
     let _caller = User::CALLER.enter();
-    let path = std::path::absolute(path).unwrap_or_default();
-    let folder = || path.parent()?.metadata().ok();
-    let found = users_link(&path).or_else(folder);
-    found.map_or(Ok(User::CALLER), |found| of_file(&found))
+    let path = match follow_roots_links(path) {
+        Ok(path) => path,
+        Err(link) => return of_file(&link),
+    };
+    let Some(folder) = path.parent().and_then(|folder| folder.metadata().ok()) else {
+        return Ok(User::CALLER);
+    };
+
+    // The operator may keep a file of root in a folder of her own.
+    let is_operators = std::env::var("SUDO_UID").is_ok_and(|id| id == folder.uid().to_string());
+    let is_roots = |file: Metadata| file.is_file() && file.uid() == 0 && file.nlink() == 1;
+    if is_operators && path.symlink_metadata().is_ok_and(is_roots) {
+        return Ok(User::CALLER);
+    }
+    of_file(&folder)
 }
 
 /// The same for a configuration file, whose owner also chooses the paths in it.
@@ -34,18 +44,32 @@ pub(crate) fn of_settings(file: &Path) -> Result<User, String> {
     }
 }
 
-/// The first link on the way to a path that belongs to another user than root.
-fn users_link(path: &Path) -> Option<Metadata> {
-    let parts = path
-        .ancestors()
-        .filter_map(|part| part.symlink_metadata().ok());
-    parts
-        .filter(|part| part.is_symlink() && part.uid() != 0)
-        .last()
+/// Returns the path without links, or else the first link on the way that belongs to another user than root.
+fn follow_roots_links(path: &Path) -> Result<PathBuf, Box<Metadata>> {
+    let parts = |path: &Path| Vec::from_iter(path.iter().rev().map(ToOwned::to_owned));
+    let mut rest = parts(&std::path::absolute(path).unwrap_or_default());
+    let (mut resolved, mut links) = (PathBuf::new(), 0);
+
+    while let Some(part) = rest.pop() {
+        let next = resolved.join(part);
+        match next.symlink_metadata().ok().zip(next.read_link().ok()) {
+            Some((link, _)) if link.uid() != 0 => return Err(link.into()),
+            Some((_, target)) if links < LINKS_MAX => {
+                links += 1;
+                rest.extend(parts(&target));
+            }
+            Some(_) | None => resolved = next,
+        }
+    }
+    Ok(resolved)
 }
 
 /// The owner of a data directory in a usual place who could redirect this path, or else the caller.
 pub(crate) fn of_usual_server(path: &Path) -> Result<User, String> {
+    Ok(in_usual_directory(path)?.unwrap_or(User::CALLER))
+}
+
+fn in_usual_directory(path: &Path) -> Result<Option<User>, String> {
     let _caller = User::CALLER.enter();
     let path = std::path::absolute(path).unwrap_or_default();
     let personal = path
@@ -60,25 +84,31 @@ pub(crate) fn of_usual_server(path: &Path) -> Result<User, String> {
         .filter(|directory| directory.exists())
     {
         let owner = of_data(directory)?;
-        if owner.controls(&path) {
-            return Ok(owner);
+        if owner.controls(&path) || is_roots_container(directory) && path.starts_with(directory) {
+            return Ok(Some(owner));
         }
     }
-    Ok(User::CALLER)
+    Ok(None)
 }
 
 /// The owner of a data directory, or of the folder in which it would be created.
 pub(crate) fn of_data(directory: &Path) -> Result<User, String> {
-    // A container can run the server as root, although its volume belongs to the image's user.
-    let history = directory.join("history.db").symlink_metadata();
-    if history.is_ok_and(|file| file.is_file() && file.uid() == 0)
-        && std::env::var_os(IMAGE_VARIABLE).is_some()
-    {
+    if is_roots_container(directory) {
         return Ok(User::CALLER);
     }
     let folder = || directory.ancestors().find_map(|path| path.metadata().ok());
-    let existing = users_link(directory).or_else(folder);
+    let existing = follow_roots_links(directory)
+        .err()
+        .map(|link| *link)
+        .or_else(folder);
     existing.map_or(Ok(User::CALLER), |existing| of_file(&existing))
+}
+
+/// A container can run the server as root, although its volume belongs to the image's user.
+fn is_roots_container(directory: &Path) -> bool {
+    let history = directory.join("history.db").symlink_metadata();
+    history.is_ok_and(|file| file.is_file() && file.uid() == 0)
+        && std::env::var_os(IMAGE_VARIABLE).is_some()
 }
 
 /// The user to whom a file belongs. A container's user may have no account.

@@ -35,7 +35,9 @@ pub(crate) type Response = Result<Vec<u8>, u16>;
 
 pub(crate) fn dial(address: &Address, deadline: Instant) -> Result<TcpStream, String> {
     let socket = connect(address, deadline, &|| false)?;
-    socket.set_nodelay(true).map_err(|error| error.to_string())?;
+    socket
+        .set_nodelay(true)
+        .map_err(|error| error.to_string())?;
     Ok(socket)
 }
 
@@ -56,9 +58,15 @@ impl Connection {
     }
 
     /// The connection can be used again only after the status 200.
-    pub(crate) fn post(&mut self, path: &str, body: &[u8], limits: &Limits) -> Result<Response, String> {
+    pub(crate) fn post(
+        &mut self,
+        path: &str,
+        body: &[u8],
+        limits: &Limits,
+    ) -> Result<Response, String> {
         let (host, length) = (&self.host, body.len());
-        let head = format!("POST {path} HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n");
+        let head =
+            format!("POST {path} HTTP/1.1\r\nHost: {host}\r\nContent-Length: {length}\r\n\r\n");
         let mut timed = DeadlineStream::new(&self.socket, limits.deadline);
         let mut stream = Stream::new(&mut self.tls, &mut timed);
         let sent = stream.write_all(&[head.as_bytes(), body].concat());

@@ -3,9 +3,9 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
-use crate::installation::hint;
 use crate::config::Config;
 use crate::history::config::ArchiveSettings;
+use crate::installation::hint;
 use crate::program::startup::LOADED;
 
 /// The content of the banner.

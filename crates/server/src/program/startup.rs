@@ -19,11 +19,12 @@ use mles_connection::http::Health;
 use mles_sansio::{Input, Seed};
 
 use crate::Node;
-use crate::installation::local_address::former_address_warning;
-use crate::installation::hint;
-use crate::installation::locked_file;
 use crate::config::{self, CommandConfig, Config, Exit, KeySource, Settings};
 use crate::history::config::ArchiveSettings;
+use crate::installation::data_directory;
+use crate::installation::hint;
+use crate::installation::local_address::former_address_warning;
+use crate::installation::locked_file;
 use crate::keys::KeysWatch;
 use crate::observe::metrics::Meter;
 use crate::peers::registry::PeerRegistry;
@@ -31,7 +32,6 @@ use crate::program::banner::{self, Access, Banner};
 use crate::program::listen::{self, Bound};
 use crate::program::{handover, logging, restart_check, service_manager};
 use crate::tls::reload::{self, Certificates, LogLine};
-use crate::installation::data_directory;
 use crate::tls::self_signed::host_name;
 
 /// Like [`run_with_settings`], for a server that supports only the settings of [`Config`].
@@ -88,10 +88,7 @@ fn run_with_loader(
     let logging = with_panic_handler(on_panic.clone(), start_log);
     let logging = logging.map_err(|error| format!("cannot start a thread: {error}"));
     let unused = hint::unused_config_warning(&settings, &env);
-    for warning in unused
-        .into_iter()
-        .chain(former_address_warning(&settings))
-    {
+    for warning in unused.into_iter().chain(former_address_warning(&settings)) {
         tracing::warn!("{warning}");
     }
     let ended = logging.and_then(|()| with_panic_handler(on_panic, || server(settings)));

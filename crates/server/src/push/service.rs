@@ -5,9 +5,9 @@ use std::os::unix::fs::DirBuilderExt;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use crate::installation::data_directory;
 use crate::program::periodic::Trigger;
 use crate::program::startup::Startup;
-use crate::installation::data_directory;
 use mles_sansio::history::Deletion;
 use mles_sansio::push::{Cause, Input, Output, Subscription};
 

@@ -3,15 +3,7 @@
 use crate::Arc;
 use crate::access::Rules;
 use crate::api::Input;
-use crate::history::calendar::Doubt;
 use crate::node::Node;
-
-/// The runtime's rules, and the doubt about dates that restricts them.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct GivenRules {
-    rules: Option<Arc<Rules>>,
-    doubt: Option<Doubt>,
-}
 
 impl Node {
     /// Applies the current date before an input: corrects stored dates, and ends the sessions of expired keys.
@@ -32,30 +24,16 @@ impl Node {
         }
     }
 
-    /// Applies the rules again if the doubt about stored dates has begun or ended.
-    #[inline]
-    pub(super) fn apply_doubt(&mut self) {
-        let doubt = self
-            .cx
-            .calendar
-            .as_ref()
-            .and_then(|calendar| calendar.doubt);
-        if self.given_rules.doubt != doubt {
-            self.given_rules.doubt = doubt;
-            if let Some(rules) = self.given_rules.rules.clone() {
-                self.set_access_rules(rules);
-            }
-        }
-    }
-
-    pub(crate) fn set_access_rules(&mut self, mut rules: Arc<Rules>) {
-        self.given_rules.rules = Some(rules.clone());
-        if let Some(Doubt { since, until, .. }) = self.given_rules.doubt {
-            Arc::make_mut(&mut rules).postpone_from(since..=until); // V8.3
-        }
+    pub(crate) fn set_access_rules(&mut self, rules: Arc<Rules>) {
         self.subscribers.set_rules(&mut self.cx, rules.clone());
         let effects = self.sessions.set_rules(&mut self.cx, rules);
         effects.into_iter().for_each(|effect| self.apply(effect));
+
+        let calendar = self.cx.calendar.as_mut();
+        if let Some(doubt) = calendar.and_then(|calendar| calendar.doubt.as_mut()) {
+            doubt.is_harmless = false;
+            self.check_dates();
+        }
     }
 
     #[inline]

@@ -108,7 +108,6 @@ impl Node {
                     .calendar
                     .get_or_insert_default()
                     .restore(self.cx.now, trusted, newest);
-                self.apply_doubt();
             }
             Input::TrustClock { floor } => {
                 self.cx.trust_clock();

@@ -43,8 +43,13 @@ impl Node {
             return;
         };
         let mut floor = calendar.raise_floor(cx.channels.latest_date);
-        let least_error = calendar.least_error();
+        let mut least_error = calendar.least_error();
         calendar.observe(cx.now);
+        if calendar.doubt.is_some() && calendar.would_reveal(self.sessions.rules(), cx.now) {
+            calendar.confirm(cx.now);
+            least_error = 0;
+        }
+
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
         if is_wrong {
@@ -57,7 +62,6 @@ impl Node {
             let is_exact = latest - cx.now.unix <= least_error.saturating_add(DRIFT_MAX);
             self.correct_all_dates(latest, floor, is_exact); // V8.3
         }
-        self.apply_doubt();
     }
 
     /// A message that gets too early a date can fall before the start of a reader (V8.3).

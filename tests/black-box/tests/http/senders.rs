@@ -212,8 +212,8 @@ fn each_field_is_applied_on_each_route_or_causes_a_warning(binary: &Binary) {
         });
         assert_eq!(String::from_iter(found), expected, "{request} {body}");
     }
-    for (request, expected) in [("POST /", "aaaaa"), ("POST /mles/c/webhook", "awwww")] {
-        let found = fields[..5].iter().map(|(_, field, value, trace)| {
+    for (request, expected) in [("POST /", "aaaaaa"), ("POST /mles/c/webhook", "awwwww")] {
+        let found = fields.iter().map(|(_, field, value, trace)| {
             let body = json!({"topic": "c", "message": "m", *field: value});
             outcome(send(&server, request, &body.to_string()), trace)
         });

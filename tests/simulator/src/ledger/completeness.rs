@@ -149,7 +149,7 @@ impl Ledger<'_> {
         let allowed = match reader.setup.kind == Kind::Pages {
             // Exception 3: the loss of an earlier run has the date of the next start.
             is_pages
-                if self.may_trust_wrong_clock
+                if self.may_keep_wrong_dates()
                     && (is_pages || reader.setup.kind == Kind::Poller) =>
             {
                 0..=usize::MAX

@@ -196,10 +196,14 @@ impl Ledger<'_> {
 
     /// Exception 3: a run does not correct dates that its own clock has never shown (V8.3).
     pub(crate) fn note_start(&mut self, server: usize, now: Time) {
-        self.may_trust_wrong_clock |= self.steps.iter().any(|step| {
+        self.has_unshown_dates |= self.steps.iter().any(|step| {
             (step.action, step.target) == (Action::ClockAhead, server)
                 && step.at + step.lasts <= now
         });
+    }
+
+    pub(crate) fn may_keep_wrong_dates(&self) -> bool {
+        self.may_trust_wrong_clock || self.has_unshown_dates
     }
 
     pub(crate) fn note_start_with_wrong_clock(&mut self, server: usize, now: Time) {
@@ -262,7 +266,7 @@ impl Ledger<'_> {
     /// Whether a server's settings let nothing of a channel expire in a run.
     pub(super) fn keeps_all(&self, server: usize, channel: usize) -> bool {
         let keep = self.setup.servers[server].keep[channel];
-        (keep == "forever" || keep == "1y" && !self.may_trust_wrong_clock)
+        (keep == "forever" || keep == "1y" && !self.may_keep_wrong_dates())
             && self.setup.limits.archive_bytes.is_none()
     }
 }

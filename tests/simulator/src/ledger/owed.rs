@@ -55,7 +55,7 @@ impl Ledger<'_> {
             return true;
         }
         // Exception 3: by its date, the message had expired before it was sent.
-        if self.may_trust_wrong_clock
+        if self.may_keep_wrong_dates()
             && self.setup.servers[setup.server].keep[message.channel] == "1h"
             && copy.date + HOUR < EPOCH + copy.at()
         {
@@ -73,7 +73,7 @@ impl Ledger<'_> {
                 && step.at <= passed_at
         };
         let may_be_backdated =
-            self.may_trust_wrong_clock && has_second_fault && self.steps.iter().any(is_behind);
+            self.may_keep_wrong_dates() && has_second_fault && self.steps.iter().any(is_behind);
         if setup.key == Key::Guest && may_be_backdated && Some(copy.at()) < self.audit_at {
             return false;
         }
@@ -95,9 +95,9 @@ impl Ledger<'_> {
         });
         let has_wrong_date = reader.has_wrong_date
             && self.has_wrong_clock_before(dated_at)
-            && (may_start_late || self.may_trust_wrong_clock || setup.kind == Kind::Poller);
+            && (may_start_late || self.may_keep_wrong_dates() || setup.kind == Kind::Poller);
         let has_vague_position = (may_be_backdated
-            || (has_second_fault || self.may_trust_wrong_clock) && has_wrong_date)
+            || (has_second_fault || self.may_keep_wrong_dates()) && has_wrong_date)
             && (!self.is_auditor(reader)
                 || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {

@@ -112,7 +112,7 @@ impl Ledger<'_> {
             "1y" => {
                 self.may_look_old(pages, copy)
                     && self.has_clock_error_above(300 * 24 * HOUR)
-                    && (self.may_trust_wrong_clock || !self.is_auditor(pages))
+                    && (self.may_keep_wrong_dates() || !self.is_auditor(pages))
             }
             // L1.3: a start cannot tell a clock that is months ahead from a long downtime.
             "" => {
@@ -130,7 +130,7 @@ impl Ledger<'_> {
             (step.action, step.target) == (Action::ClockAhead, server) && step.at <= read_at
         });
         Some(copy.at()) < self.audit_at
-            && (self.may_trust_wrong_clock && self.has_wrong_clock_before(read_at)
+            && (self.may_keep_wrong_dates() && self.has_wrong_clock_before(read_at)
                 || copy.is_misdated()
                 || was_ahead)
     }
@@ -146,7 +146,7 @@ impl Ledger<'_> {
         let (server, read_at) = pages.connection;
         // Exception 3: an archive places its holes by their dates.
         if !self.retention(pages).is_empty()
-            && self.may_trust_wrong_clock
+            && self.may_keep_wrong_dates()
             && self.may_look_old(pages, copy)
         {
             return false;

@@ -66,11 +66,11 @@ impl Ledger<'_> {
                 let evidence = format!("m{number} got the date of a clock that was behind.");
                 return Err(Violation::new("the trusted time dates messages", evidence));
             }
-            if let Some(copy) = message
-                .copies
-                .iter()
-                .find(|copy| copy.is_misdated() && !self.had_wrong_clock(copy))
-            {
+            let needs_operator =
+                |copy: &Accepted| self.has_unshown_dates && Some(copy.at()) < self.audit_at;
+            if let Some(copy) = message.copies.iter().find(|copy| {
+                copy.is_misdated() && !self.had_wrong_clock(copy) && !needs_operator(copy)
+            }) {
                 let evidence = format!(
                     "m{number} got the date {} at {}, when all clocks were right.",
                     copy.date,

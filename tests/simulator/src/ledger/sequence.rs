@@ -104,7 +104,7 @@ impl Ledger<'_> {
     /// Exception 3: a file that is damaged, unwritable or shared by two servers has other dates than the window.
     fn may_have_two_dates(&self, message: &Message, kind: Kind, delivery: &Delivery) -> bool {
         use Action::{Damage, FullDisk, Overlap, SlowDisk, StalledDisk};
-        let needs_operator = self.may_trust_wrong_clock
+        let needs_operator = self.may_keep_wrong_dates()
             && (kind == Kind::Export || self.has_step_at(delivery.server, Damage));
         let is_behind =
             self.has_step(|action| matches!(action, FullDisk | SlowDisk | StalledDisk | Overlap));

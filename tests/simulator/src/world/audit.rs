@@ -31,7 +31,7 @@ impl World<'_> {
         });
         self.await_suspended_probes();
         // Exception 3: dates that are far ahead stay on their server until the clock is confirmed.
-        let unaided = match self.ledger.may_trust_wrong_clock {
+        let unaided = match self.ledger.may_keep_wrong_dates() {
             true => Ok(()),
             false => {
                 self.await_repairs();
@@ -50,7 +50,7 @@ impl World<'_> {
                 unix: self.processes[process].threads.machine.date(),
                 ..Now::default()
             };
-            if self.ledger.may_trust_wrong_clock
+            if self.ledger.may_keep_wrong_dates()
                 && self.processes[process]
                     .inspect(|node| node.clock_lag(now))
                     .flatten()

@@ -14,8 +14,8 @@ use super::source::Source;
 use super::{Choice, Restore, Stop};
 use crate::backup::bundle::{self, Bundle, Named, SETTINGS, parse_keys};
 use crate::backup::record::Record;
-use crate::replicas::invited::list;
 use crate::keys::KeyList;
+use crate::replicas::invited::list;
 use crate::user::User;
 
 /// The stored keys of the settings whose files decide who may connect, and what the operator calls those files.

@@ -55,7 +55,9 @@ impl<'a, 'r> Plan<'a, 'r> {
                 .map(|file| file.origin.clone())
                 .collect();
             let current = restore.current.paths.get(key).filter(|paths| {
-                Some(*paths) == origins.as_ref() || paths.iter().all(|path| path.is_symlink())
+                let is_linked =
+                    key.starts_with("tls-") && paths.iter().all(|path| path.is_symlink());
+                Some(*paths) == origins.as_ref() || is_linked
             });
             match current.filter(|paths| paths.iter().all(|path| bundle::read(path).is_ok())) {
                 Some(paths) => plan.text.set(key, paths),

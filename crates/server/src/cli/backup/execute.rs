@@ -8,19 +8,19 @@ use std::process::ExitCode;
 use super::Options;
 use crate::backup::save::{self, Destination, Saved};
 use crate::backup::{daily, stall};
-use crate::installation::Installation;
-use crate::installation::SERVICE_CONFIG;
 use crate::cli::shared::progress::with_progress;
-use crate::installation::SERVICE_DIRECTORY;
-use crate::terminal::{one_line, say};
-use crate::installation::owner;
 use crate::cli::shared::{arguments, key_file};
 use crate::cli::{Arguments, Failure};
 use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
 use crate::control::{Client, Status};
+use crate::installation::Installation;
+use crate::installation::SERVICE_CONFIG;
+use crate::installation::SERVICE_DIRECTORY;
+use crate::installation::owner;
 use crate::replicas::protection::{INCOMPLETE, complete_until};
+use crate::terminal::{one_line, say};
 use crate::user::User;
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {

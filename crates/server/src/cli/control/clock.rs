@@ -2,10 +2,10 @@
 
 use std::process::ExitCode;
 
-use mles_connection::json::time;
 use crate::control::Client;
-use crate::terminal::confirm;
 use crate::control::clock::{read_clock, trust_clock};
+use crate::terminal::confirm;
+use mles_connection::json::time;
 use serde_json::json;
 
 use super::output::{duration, report};

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::process::ExitCode;
 
-use jiff::Timestamp;
 use crate::control::{ChannelRow, ClientRow, MessageRow};
+use jiff::Timestamp;
 
 use super::output::{NAME_WIDTH, cell, in_units, json, print, size, table};
 

@@ -2,13 +2,13 @@
 
 use std::process::ExitCode;
 
-use mles_common::io::text;
+use crate::cli::shared::key_file;
 use crate::config::KeysToRevoke;
 use crate::control::{Client, ClientFilter, Location};
 use crate::installation::locked_file::LockedFile;
-use crate::cli::shared::key_file;
-use crate::keys::edit::KeyText;
 use crate::keys::Revocation;
+use crate::keys::edit::KeyText;
+use mles_common::io::text;
 use serde_json::json;
 
 use super::output::{counted, report};

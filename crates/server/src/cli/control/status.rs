@@ -3,16 +3,16 @@
 use std::path::Path;
 use std::process::ExitCode;
 
-use jiff::Timestamp;
 use crate::control::{
     ArchiveStatus, BackupStatus, CertificateStatus, Client, ComparisonStatus, HistoryStatus,
     Location, Status,
 };
+use jiff::Timestamp;
 use serde_json::json;
 
 use super::output::{counted, describe, duration, json, print, size};
-use crate::terminal::say;
 use crate::terminal::one_line;
+use crate::terminal::say;
 
 pub(super) fn run(location: &Location, is_json: bool) -> Result<ExitCode, String> {
     let status = match Client::find(location).and_then(|server| server.status()) {

@@ -11,14 +11,14 @@ use mles_common::io::text;
 use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::{Invitation, InviteCommand, is_omitted_from_links};
-use crate::installation::locked_file::{LockedFile, remove_leftover};
-use crate::terminal::say;
-use crate::installation::hint;
 use crate::cli::shared::{key_file, qr_code};
 use crate::encoded_text;
+use crate::installation::hint;
+use crate::installation::locked_file::{LockedFile, remove_leftover};
 use crate::keys::edit::KeyText;
 use crate::keys::labels;
 use crate::keys::{self, KeyList, KeysWatch};
+use crate::terminal::say;
 
 pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let mut invitation = command.invitation;

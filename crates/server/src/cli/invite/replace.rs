@@ -6,12 +6,12 @@ use mles_sansio::access::{Rights, Rule};
 
 use super::add::{print_link, private_note, show_notes};
 use super::{Invitation, KeysToReplace};
-use crate::installation::locked_file::LockedFile;
-use crate::terminal::say;
+use crate::cli::shared::key_file;
 use crate::installation::hint;
-use crate::cli::shared::{key_file};
+use crate::installation::locked_file::LockedFile;
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
+use crate::terminal::say;
 
 pub(super) fn run(
     invitation: &Invitation,

@@ -5,11 +5,12 @@ use std::net::IpAddr;
 use mles_common::io::address::Address;
 
 use super::draft::Draft;
-use crate::installation::Launcher;
-use super::{error, local_address};
+use super::error;
 use crate::cli::invite::page_of;
 use crate::config::exit::Exit;
 use crate::config::page_address::{PAGE, parse_page};
+use crate::installation::Launcher;
+use crate::installation::local_address;
 use crate::program::banner;
 
 /// A public certificate authority can't reach names in these domains: reserved ones, those that are customary in

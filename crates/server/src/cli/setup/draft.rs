@@ -7,7 +7,6 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::error;
-use crate::installation::Launcher;
 use crate::cli::Failure;
 use crate::cli::shared::changes::Changes;
 use crate::config::document::Document;
@@ -17,6 +16,7 @@ use crate::config::layer::Env;
 use crate::config::settings;
 use crate::config::units::show_size;
 use crate::config::{Config, Settings};
+use crate::installation::Launcher;
 use crate::{encoded_text, keys, memory};
 
 const HEADING: &str = "# Settings of the Mles server. mles --help lists all settings, and mles restart applies changes.\n";

@@ -7,13 +7,13 @@ use mles_common::client::link::Link;
 use mles_common::io::address::Address;
 use mles_sansio::access::Channels;
 
-use crate::installation::hint;
 use crate::cli::shared::server_location::ServerLocation;
-use crate::installation::{Launcher, SERVICE_DIRECTORY, usual_config};
 use crate::config::KeySource;
 use crate::config::Settings;
 use crate::config::layer::Env;
 use crate::control::Client;
+use crate::installation::hint;
+use crate::installation::{Launcher, SERVICE_DIRECTORY, usual_config};
 use crate::keys::patterns;
 use crate::program::{banner, listen};
 

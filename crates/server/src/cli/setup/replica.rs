@@ -9,21 +9,21 @@ use mles_common::tls::client_trust::show_fingerprint;
 
 use super::draft::Draft;
 use super::installation;
-use crate::installation::Launcher;
 use super::write::in_directory_of;
 use crate::cli::Failure;
 use crate::cli::replica::PEER_KEY_FILE;
 use crate::cli::shared::changes::Changes;
-use crate::installation::hint;
-use crate::installation::Installation;
-use crate::terminal::say;
 use crate::config::layer::Env;
 use crate::config::units::{MIB, show_size};
 use crate::config::{Exit, Settings};
 use crate::history::base::health::FREE_MIN;
+use crate::installation::Installation;
+use crate::installation::Launcher;
+use crate::installation::hint;
 use crate::replicas::invited::client::Client;
 use crate::replicas::invited::invitation::{self, Invitation};
 use crate::replicas::invited::wire::Terms;
+use crate::terminal::say;
 use crate::tls::peer_trust::PeerTrust;
 
 const INVITATION_FILE: &str = "replica.invitation";

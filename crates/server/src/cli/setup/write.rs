@@ -11,9 +11,9 @@ use mles_sansio::access::Rule;
 use super::SetupCommand;
 use crate::cli::invite::Invitation;
 use crate::cli::invite::add::{print_link, with_line};
-use crate::installation::locked_file::{LockedFile, explain};
-use crate::installation::hint;
 use crate::cli::shared::{key_file, qr_code};
+use crate::installation::hint;
+use crate::installation::locked_file::{LockedFile, explain};
 use crate::keys::{self, KeyList, Line};
 use crate::program::banner::shell_word;
 

@@ -9,12 +9,12 @@ use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
+use crate::control::{Client, Location};
 use crate::installation::locked_file::LockedFile;
 use crate::installation::owner;
-use crate::terminal::say;
-use crate::control::{Client, Location};
 use crate::keys;
 use crate::keys::edit::KeyText;
+use crate::terminal::say;
 use crate::user::User;
 
 pub(crate) const NO_FILE: &str = "no key file is given: add --keys FILE with the server's key file, or --config FILE; for a new server, run mles setup";

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 
-use crate::terminal::one_line;
 use crate::history::base::progress::{OnProgress, Progress};
+use crate::terminal::one_line;
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
 const CLEAR_LINE: &str = "\r\x1b[K";

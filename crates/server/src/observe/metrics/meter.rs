@@ -145,7 +145,11 @@ impl Meter {
             .then(|| self.history_file.report(&Default::default()));
         Snapshot {
             storage,
-            backups: self.safeguards.backups.get().map(|backups| backups.report()),
+            backups: self
+                .safeguards
+                .backups
+                .get()
+                .map(|backups| backups.report()),
             ..self.snapshot()
         }
     }
@@ -179,7 +183,11 @@ impl Meter {
             history_file: self.has_history_file.then(|| self.history_file.state()),
             storage: None,
             backups: None,
-            protection: self.safeguards.protection.get().map(|monitor| monitor.report()),
+            protection: self
+                .safeguards
+                .protection
+                .get()
+                .map(|monitor| monitor.report()),
             keys: self.key_usage(),
             push: self.push.get().cloned(),
             started: self.started,

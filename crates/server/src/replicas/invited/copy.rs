@@ -31,7 +31,10 @@ impl Version {
             .map(|(name, content)| (name, sha256(content)));
         let mut hashes = BTreeMap::from_iter(hashes);
         hashes.remove(&format!("{DATA}{}", receipts::FILE));
-        hashes.remove(&format!("{DATA}{}", crate::replicas::protection::record::IN_BACKUP));
+        hashes.remove(&format!(
+            "{DATA}{}",
+            crate::replicas::protection::record::IN_BACKUP
+        ));
         let push = hashes.remove(&format!("{DATA}push.json"));
         Self {
             settings: sha256(&to_json(&hashes)),

@@ -19,12 +19,12 @@ use super::wire::{self, Report, Update, Verdict};
 use super::{State, to_json};
 use crate::backup::lineage::Lineage;
 use crate::backup::{at, bundle};
-use crate::terminal::one_line;
 use crate::config::{Config, KeySource};
 use crate::peers::registry::PeerRegistry;
 use crate::program::periodic::{self, Trigger};
 use crate::program::restart::Restarter;
 use crate::program::startup::Startup;
+use crate::terminal::one_line;
 
 const PAUSE: Duration = Duration::from_secs(2);
 

@@ -120,6 +120,9 @@ impl Templates<'_> {
             }
             json.is_none().then_some(Warning::BodyWasIgnored)
         } else if json.is_some() && draft.given.fields.has_title() {
+            if preset.is_none() && template(Field::Message).is_none() {
+                draft.warnings.extend(self.unselected(&filler));
+            }
             // The rest of the document can contain secrets.
             chat.is_none().then_some(Warning::NoText)
         } else {
@@ -139,6 +142,7 @@ impl Templates<'_> {
 
     /// Warns of the document's fields that would apply on another route, but need a pointer here.
     fn unselected(&self, filler: &Filler<'_>) -> Vec<Warning> {
+        let has = |field: &str| !matches!(&*filler.value(&format!("/{field}"), ""), "" | "[]");
         let has_template = |field| (self.of_field)(field).is_some();
         let fields = [
             ("priority", "priority", has_template(Field::Priority)),
@@ -146,10 +150,11 @@ impl Templates<'_> {
             ("click", "click", has_template(Field::Click)),
             ("sequence_id", "sequence-id", self.sequence.is_some()),
         ];
-        let ignored = fields.into_iter().filter(|(field, _, is_selected)| {
-            !is_selected && !filler.value(&format!("/{field}"), "").is_empty()
-        });
-        Vec::from_iter(ignored.map(|(field, option, _)| Warning::NotSelected { field, option }))
+        let ignored = fields
+            .into_iter()
+            .filter(|(field, _, is_selected)| !is_selected && has(field));
+        let warnings = ignored.map(|(field, option, _)| Warning::NotSelected { field, option });
+        Vec::from_iter(warnings.chain(has("attach").then_some(Warning::Unsupported("Attach"))))
     }
 
     fn set_version(&self, preset: Option<&Preset>, filler: &Filler<'_>, draft: &mut Draft<'_>) {

@@ -23,10 +23,6 @@ pub(crate) struct Settings {
 
 impl Settings {
     pub(crate) fn from_environment() -> Result<Self> {
-        if var("MLES_KEYS").is_ok() {
-            return Err("this server reads no key file: unset MLES_KEYS".into());
-        }
-
         let key = |name| Key::new(var(name).ok()?.as_bytes());
         let mut config = Config::default();
         (config.key, config.peering.key) = (key("MLES_KEY"), key("MLES_PEER_KEY"));

@@ -27,13 +27,16 @@
 use core::num::NonZeroU64;
 use core::time::Duration;
 
-use crate::api::{ConnId, GroupId, Name, Source};
+use crate::api::{ConnId, EntryId, Frame, GroupId, Name, Source};
 
 pub(crate) mod blocks;
 pub(crate) mod buckets;
 
 /// Limit on the blocks of a node (A9.1).
 pub const BLOCKS_MAX: usize = 1000;
+
+/// The sender of the server's own messages.
+pub const SERVER_UID: &str = "mles";
 
 /// The content of [`Input::Control`](crate::Input::Control).
 #[derive(Clone, Debug)]
@@ -46,6 +49,9 @@ pub enum Input {
     Kick(Filter, Duration),
     /// End each block that has all conditions of this filter. The answer is [`Output::Lifted`].
     Lift(Filter),
+    /// Publish a message of the server itself on this channel, under the uid [`SERVER_UID`]. No
+    /// rule or rate applies. The answer is [`Output::Announced`].
+    Announce(Name, Frame),
 }
 
 /// The content of [`Output::Control`](crate::Output::Control).
@@ -54,6 +60,8 @@ pub enum Input {
 pub enum Output {
     /// Change how a session's messages are read.
     Pace(ConnId, Pace),
+    /// The id of the server's message. `None` during a shutdown, or if the channel's name is empty.
+    Announced(Option<EntryId>),
     /// A client has reached its rate. This is for the log, at most once a minute for each key or
     /// address.
     Slowed {

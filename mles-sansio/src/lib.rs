@@ -208,7 +208,7 @@
 //! | protection from a wrong clock | also [`history::Input::RestoreTime`] | [`history::Output::TrustedTime`] |
 //! | [publishing without a session](publish) | [`Input::Publish`], [`Input::Identify`] | [`Output::Published`], [`Output::Identified`] |
 //! | [notifications](push) | [`push::Input::Enable`] | [`Output::Push`] |
-//! | [send rates and blocks](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`], [`Output::Decision`] |
+//! | [send rates, blocks and the server's own messages](control) | [`Input::Control`], [`access::Rule::rate`] | [`Output::Control`], [`Output::Decision`] |
 //! | [silence alarms](silence) | [`silence::Input::Enable`] | [`Output::Silence`] |
 //! | [links to other servers](peering) | [`Config::peering`], [`Event::Peers`] | [`Output::Dial`] |
 //! | bridges to servers without peering | [`Config::bridges`], [`Input::BridgeMarksReplay`] | [`Output::DialBridge`] |

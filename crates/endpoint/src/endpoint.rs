@@ -385,6 +385,10 @@ impl Endpoint {
         })
     }
 
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "the host gets all other outputs"
+    )]
     fn step(&mut self, now: Now, input: Input) {
         let mut dials = Vec::new();
         for output in self.node.step(now, input) {
@@ -397,7 +401,7 @@ impl Endpoint {
                 Output::DialBridge { bridge, dial } => {
                     dials.push(self.dialer.dial_bridge(bridge, dial));
                 }
-                Output::Notice(_) | Output::Store { .. } | _ => self.outputs.push_back(output),
+                _ => self.outputs.push_back(output),
             }
         }
 

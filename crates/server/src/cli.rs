@@ -20,6 +20,7 @@ pub(crate) mod erase;
 pub(crate) mod grant;
 pub(crate) mod history;
 pub(crate) mod invite;
+mod keys;
 mod kick;
 mod messages;
 mod publish;
@@ -29,6 +30,7 @@ mod restart;
 mod restore;
 mod revoke;
 pub(crate) mod secret;
+mod serve;
 pub(crate) mod setup;
 pub(crate) mod shared;
 mod status;
@@ -42,45 +44,66 @@ use crate::installation::owner;
 use crate::terminal::exit_code;
 use Action::{Client, Control, History, Run};
 
-/// In the order of the help.
-const COMMANDS: &[Row] = &[
-    row::<talk::Talk>("talk", Client(talk::load)),
-    row::<publish::Pub>("pub", Client(publish::load)),
-    row::<subscribe::Sub>("sub", Client(subscribe::load)),
-    row::<setup::Options>("setup", Run(setup::run)).editing(),
-    row::<invite::Invite>("invite", Run(invite::run))
-        .editing()
-        .listed_with("setup"),
-    row::<grant::Options>("grant", Run(grant::run))
-        .editing()
-        .listed_with("setup"),
-    row::<secret::Options>("secret", Run(secret::run)),
-    row::<backup::Options>("backup", Run(backup::run)),
-    row::<restore::Options>("restore", Run(restore::run)).listed_with("backup"),
-    row::<replica::Options>("replica", Run(replica::run))
-        .editing()
-        .listed_with("backup"),
-    row::<history::History>("history", History).listed_with("backup"),
-    row::<status::Status>("status", Control(status::load)),
-    row::<who::Who>("who", Control(who::load)).listed_with("status"),
-    row::<channels::Channels>("channels", Control(channels::load)).listed_with("status"),
-    row::<messages::Messages>("messages", Control(messages::load)).listed_with("status"),
-    row::<kick::Kick>("kick", Control(kick::load)),
-    row::<revoke::Revoke>("revoke", Control(revoke::load))
-        .editing()
-        .listed_with("kick"),
-    row::<restart::Restart>("restart", Control(restart::load)).listed_with("kick"),
-    row::<trust_clock::TrustClock>("trust-clock", Control(trust_clock::load)).listed_with("status"),
-    row::<erase::Erase>("erase", Run(erase::run)).listed_with("kick"),
+/// The commands under their headings, in the order of the help.
+const COMMANDS: &[(&str, &[Row])] = &[
+    (
+        "Run a server",
+        &[
+            row::<setup::Options>("setup", Run(setup::run)).editing(),
+            row::<serve::Options>("serve", Run(serve::run)),
+            row::<status::Status>("status", Control(status::load)),
+            row::<restart::Restart>("restart", Control(restart::load)),
+        ],
+    ),
+    (
+        "Give and take access",
+        &[
+            row::<invite::Invite>("invite", Run(invite::run)).editing(),
+            row::<keys::Options>("keys", Run(keys::run)).editing(),
+            row::<grant::Options>("grant", Run(grant::run)).editing(),
+            row::<revoke::Revoke>("revoke", Control(revoke::load)).editing(),
+        ],
+    ),
+    (
+        "Send and read messages",
+        &[
+            row::<talk::Talk>("talk", Client(talk::load)),
+            row::<publish::Pub>("pub", Client(publish::load)),
+            row::<subscribe::Sub>("sub", Client(subscribe::load)),
+            row::<secret::Options>("secret", Run(secret::run)),
+        ],
+    ),
+    (
+        "Moderate",
+        &[
+            row::<who::Who>("who", Control(who::load)),
+            row::<channels::Channels>("channels", Control(channels::load)),
+            row::<messages::Messages>("messages", Control(messages::load)),
+            row::<kick::Kick>("kick", Control(kick::load)),
+            row::<erase::Erase>("erase", Run(erase::run)),
+        ],
+    ),
+    (
+        "Protect the data",
+        &[
+            row::<backup::Options>("backup", Run(backup::run)),
+            row::<restore::Options>("restore", Run(restore::run)),
+            row::<replica::Options>("replica", Run(replica::run)).editing(),
+            row::<history::History>("history", History),
+            row::<trust_clock::TrustClock>("trust-clock", Control(trust_clock::load)),
+        ],
+    ),
 ];
+
+fn rows() -> impl Iterator<Item = &'static Row> {
+    COMMANDS.iter().flat_map(|(_, rows)| *rows)
+}
 
 struct Row {
     name: &'static str,
     options: fn() -> clap::Command,
     action: Action,
-    /// The command whose line this one shares in `mles -h`, which must fit into 24 lines.
-    listed_with: Option<&'static str>,
-    /// Whether the command changes files that the settings name. If the server's user can change
+    /// Whether the command opens files that the settings name. If the server's user can change
     /// the settings, root runs such a command as that user.
     edits_files: bool,
 }
@@ -90,7 +113,6 @@ const fn row<Options: CommandFactory>(name: &'static str, action: Action) -> Row
         name,
         options: shared::arguments::of::<Options>,
         action,
-        listed_with: None,
         edits_files: false,
     }
 }
@@ -106,11 +128,6 @@ impl Row {
             Some(file) => owner::of_settings(&file),
             None => Ok(User::CALLER),
         }
-    }
-
-    const fn listed_with(mut self, other: &'static str) -> Self {
-        self.listed_with = Some(other);
-        self
     }
 }
 
@@ -154,13 +171,13 @@ fn needs_history(_: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
 
 /// The options of each command.
 pub(crate) fn subcommands() -> impl Iterator<Item = clap::Command> {
-    COMMANDS.iter().map(|row| (row.options)().name(row.name))
+    rows().map(|row| (row.options)().name(row.name))
 }
 
 /// The command that follows the program's name.
 fn find(mut args: impl Iterator<Item = OsString>) -> Option<(&'static Row, Arguments)> {
     let name = args.nth(1)?;
-    let row = COMMANDS.iter().find(|row| name == row.name)?;
+    let row = rows().find(|row| name == row.name)?;
     Some((row, Vec::from_iter(args).into_iter()))
 }
 
@@ -178,7 +195,7 @@ pub fn run_command(
         Client(load) => Ok(client(&load(args, env)?)),
         Control(load) => Ok(control::run(&load(args, env)?)?),
         History => {
-            let request = history::load(args)?;
+            let request = history::load(args, env)?;
             Ok(history::run_as_owner(&request, history)?)
         }
     };

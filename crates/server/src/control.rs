@@ -19,6 +19,7 @@
 //! | `service.rs` | accepts connections, each with its own thread |
 //! | `requests.rs` | parses requests, and answers those of `mles erase` |
 //! | `operator.rs`, `lists.rs`, `diagnosis.rs` | answer the other requests |
+//! | `alerts.rs` | publishes the lasting problems of the status |
 //! | `clock.rs` | both sides of `mles trust-clock` |
 //! | `rows.rs`, `status.rs`, `copies.rs` | the content of replies |
 //! | `node.rs` | asks the node's thread |
@@ -28,6 +29,7 @@
 //!
 //! A new request needs a variant of `Request`, an arm in `Operator::operate`, and a method of [`Client`].
 
+pub(crate) mod alerts;
 mod client;
 pub(crate) mod clock;
 mod copies;

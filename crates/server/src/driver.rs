@@ -95,6 +95,10 @@ impl<'a> Driver<'a> {
 
     /// Makes one step of the node, and executes its outputs. Returns the answer, if the input has one. `execute` leads to
     /// `Connections::execute_output` on the thread of each session.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "`is_for_sessions` lists the other outputs"
+    )]
     fn step(&mut self, now: Now, input: Input, execute: &mut impl FnMut(Output)) -> Option<Output> {
         let is_shutdown = matches!(input, Input::Event(Event::Shutdown));
         let is_local_deletion = matches!(

@@ -11,7 +11,7 @@ use unit::Unit;
 
 pub(crate) mod hint;
 pub(crate) mod local_address;
-pub mod locked_file;
+pub(crate) mod locked_file;
 pub(crate) mod owner;
 pub(crate) mod unit;
 
@@ -99,6 +99,19 @@ impl Installation {
             });
         }
         Ok(found)
+    }
+
+    /// Also reads the settings, with defaults in place of errors. `None` if the file is missing or unreadable.
+    pub(crate) fn read(option: Option<PathBuf>, env: Env<'_>) -> Option<(Self, Settings)> {
+        let found = Self::with_service(option.clone(), env).or_else(|_| Self::find(option, env));
+        let found = found.ok()?;
+        let file = found.file()?;
+
+        let _reader = owner::of_settings(file).ok()?.enter();
+        std::fs::File::open(file).ok()?;
+        let arguments = ["mles".into(), "--config".into(), file.into()].into_iter();
+        let (settings, ..) = Settings::read(arguments, &|name| found.variable(name, env)).ok()?;
+        Some((found, settings))
     }
 
     /// The configuration file, unless nobody has named it and it does not exist.

@@ -33,10 +33,10 @@ mod survey;
 pub use crate::released::WatchedKeys;
 pub(crate) use counters::{KeyCounters, Usage};
 pub(crate) use fields::write_from;
-pub use line::Line;
 #[cfg(test)]
-pub(crate) use line::{DAY_MICROS, last_day};
-pub(crate) use line::{end_of, parse_last_day, parse_who};
+pub(crate) use line::DAY_MICROS;
+pub use line::Line;
+pub(crate) use line::{end_of, last_day, parse_last_day, parse_who};
 pub use reload::KeysWatch;
 pub(crate) use reload::digest;
 pub use revoke::Revocation;

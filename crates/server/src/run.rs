@@ -18,7 +18,7 @@ use crate::accept::AcceptContext;
 use crate::backbone::Backbone;
 use crate::backup::{self, schedule::Backups};
 use crate::config::{Config, Settings, session_budget};
-use crate::control::{ControlService, HttpSenders, NodeHandle, Operator};
+use crate::control::{ControlService, HttpSenders, NodeHandle, Operator, alerts};
 use crate::driver::{Driver, SideEffect};
 use crate::history::Recorder;
 use crate::history::readers::remote::wire::Signer;
@@ -276,30 +276,24 @@ impl Server {
         let restarter = (is_program && startup::LOADED.get().is_some())
             .then(|| Restarter::new(history.share(inbox), admission.clone(), stop.clone()));
         let stop_timeout = settings.stop_timeout;
+        let control = settings.control.clone();
+        let port = addresses.first().map_or(0, SocketAddr::port);
+        let operator = Arc::new(Operator {
+            node: NodeHandle::new(inbox.clone()),
+            history: history.share(inbox),
+            http_senders,
+            meter: meter.clone(),
+            admission: admission.clone(),
+            incoming,
+            watchers: watchers.clone(),
+            settings,
+            addresses,
+            restarter: restarter.clone(),
+        });
+        let alerts = alerts::start(&operator)?;
         // An embedded server has a control socket only on request.
-        if is_program || settings.control.is_some() {
-            let (path, port) = (
-                settings.control.clone(),
-                addresses.first().map_or(0, SocketAddr::port),
-            );
-            let operator = Operator {
-                node: NodeHandle::new(inbox.clone()),
-                history: history.share(inbox),
-                http_senders,
-                meter: meter.clone(),
-                admission: admission.clone(),
-                incoming,
-                watchers: watchers.clone(),
-                settings,
-                addresses,
-                restarter: restarter.clone(),
-            };
-            stop.set_control(ControlService::start(
-                path,
-                port,
-                patience,
-                Arc::new(operator),
-            ));
+        if is_program || control.is_some() {
+            stop.set_control(ControlService::start(control, port, patience, operator));
         }
         if let Some(signals) = signals {
             let stop = stop.clone();
@@ -335,6 +329,7 @@ impl Server {
             download_time: (!is_released).then_some(stop_timeout),
             _watchers: watchers,
             _following: following,
+            _alerts: alerts,
             _closing: closing,
         };
         Ok((running, acceptors))
@@ -423,6 +418,7 @@ pub struct Running {
     /// The threads that watch files end when this is dropped.
     _watchers: Watchers,
     _following: Option<Trigger>,
+    _alerts: Option<Trigger>,
     _closing: CloseOnDrop,
 }
 

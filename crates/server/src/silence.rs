@@ -75,7 +75,7 @@ fn parse_time(text: &str) -> Result<Option<Duration>, &'static str> {
         .ok_or(why)
 }
 
-fn parse_channel(text: &str) -> Result<Name, String> {
+pub(crate) fn parse_channel(text: &str) -> Result<Name, String> {
     let name = visible(text);
     match name.is_empty() || name.contains(['\0', '*']) || name.len() > HEADER_MAX / 2 {
         true => Err("give the name of one channel, such as alarms".to_owned()),

@@ -9,7 +9,7 @@ use mles_common::io::text::is_display_control;
 const ANSWER_MAX: u64 = 4096;
 
 /// Asks before a change that cannot be undone. An error says why there is no confirmation.
-pub fn confirm(question: &str) -> Result<(), &'static str> {
+pub(crate) fn confirm(question: &str) -> Result<(), &'static str> {
     let stdin = io::stdin().lock();
     if !stdin.is_terminal() {
         return Err("there is no terminal to ask for confirmation: add --yes");

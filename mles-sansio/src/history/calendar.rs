@@ -44,11 +44,11 @@ impl TrustedTime {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Doubt {
     /// The stored trusted time.
-    since: u64,
+    pub(crate) since: u64,
     /// The latest stored date.
     until: u64,
     /// The size of the earlier clock's jump, or 0 if it may not apply to this clock.
-    lead: u64,
+    pub(crate) lead: u64,
     /// Whether the current rules are known to have no `from` among these dates.
     pub(crate) is_harmless: bool,
 }

@@ -35,6 +35,7 @@ mod many_sessions;
 mod monitor;
 mod network;
 mod operations;
+mod operator;
 mod page;
 mod peering;
 mod peers_url;

@@ -73,7 +73,7 @@ fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
     assert!(
         fs::read_to_string(keys)
             .unwrap()
-            .contains("+moderate  family,*  name=Zoë")
+            .contains("+moderate  family,server,*  name=Zoë")
     );
 
     let other = run(binary, &line.replace("/new/", "/other/"), &[]);

@@ -29,9 +29,9 @@ pub(super) use execute::run;
 #[derive(Parser)]
 #[command(name = "mles backup", verbatim_doc_comment)]
 pub(super) struct Options {
-    /// Directory for backups, preferably on another disk.
+    /// Directory for backups, preferably on another disk. [default: the setting backup]
     #[arg(value_name = "DIR")]
-    directory: PathBuf,
+    directory: Option<PathBuf>,
 
     /// The server's configuration file. You can also set MLES_CONFIG.
     /// [default: that of the running server, /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]

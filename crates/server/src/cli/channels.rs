@@ -20,5 +20,5 @@ pub(super) struct Channels {
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Channels = control::parse(args)?;
-    Ok(given.common.command(ControlTask::Channels, env))
+    given.common.command(ControlTask::Channels, env)
 }

@@ -1,19 +1,32 @@
-//! `sudo mles --check-config`: checks the installed service, with its user, its variables and its options.
+//! `mles --check-config` without other options: checks the file of `mles setup`, or the installed service with its
+//! user, its variables and its options.
 
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
+use super::serve;
 use crate::installation::owner;
 use crate::installation::unit::Unit;
-use crate::installation::usual_config;
-use crate::terminal::{one_line, say};
+use crate::installation::{Installation, SERVICE_CONFIG, usual_config};
+use crate::terminal::{exit_code, one_line, say};
 
 /// Returns `None` unless this is the service's program, and has no settings of its own to check.
 pub(super) fn run() -> Option<ExitCode> {
-    if !std::env::args_os().skip(1).eq(["--check-config"])
-        || std::env::vars_os().any(|(name, _)| name.as_encoded_bytes().starts_with(b"MLES_"))
-    {
+    if !std::env::args_os().skip(1).eq(["--check-config"]) {
+        return None;
+    }
+    if let Some(file) = own_file() {
+        say(&format!(
+            "note: checking the settings from mles setup, in '{}'",
+            file.display()
+        ));
+        return Some(exit_code(Err(serve::execute_with(
+            &file,
+            &["--check-config"],
+        ))));
+    }
+    if std::env::vars_os().any(|(name, _)| name.as_encoded_bytes().starts_with(b"MLES_")) {
         return None;
     }
     let Some(Service {
@@ -37,6 +50,13 @@ pub(super) fn run() -> Option<ExitCode> {
         say(&format!("error: can't check the service: {why}"));
         ExitCode::from(2)
     }))
+}
+
+/// The file of `mles setup`, unless it belongs to the service.
+fn own_file() -> Option<PathBuf> {
+    let installation = Installation::find(None, &|name| std::env::var_os(name)).ok()?;
+    let file = installation.file().filter(|_| !installation.is_named)?;
+    (file != Path::new(SERVICE_CONFIG)).then(|| file.to_owned())
 }
 
 struct Service {

@@ -14,7 +14,7 @@ use crate::terminal::say;
 mod clock;
 mod copies;
 mod lists;
-mod output;
+pub(super) mod output;
 mod revoke;
 mod status;
 

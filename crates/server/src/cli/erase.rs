@@ -10,7 +10,7 @@ use mles_sansio::EntryId;
 use super::shared::arguments;
 use super::shared::filter_names::name;
 use super::shared::progress::{self, with_progress};
-use super::shared::server_location::ServerLocation;
+use super::shared::server_location::RunningServer;
 use super::{Arguments, Failure};
 use crate::config::Exit;
 use crate::config::layer::Env;
@@ -99,7 +99,7 @@ pub(super) struct Erase {
     json: bool,
 
     #[command(flatten)]
-    server: ServerLocation,
+    server: RunningServer,
 }
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<EraseCommand, Exit> {
@@ -111,7 +111,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<EraseCommand, Exit> 
         skips_rewrite: given.no_rewrite,
         only_rewrites: given.rewrite_only,
         is_json: given.json,
-        server: given.server.resolve(env),
+        server: given.server.resolve(env)?,
     })
 }
 

@@ -118,7 +118,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
             .config
             .keys
             .clone()
-            .ok_or_else(|| error(key_file::NO_FILE))?,
+            .ok_or_else(|| error(key_file::why_missing(&settings)))?,
         shared_key: settings.config.key.read().unwrap_or_default(),
         grant: Grant {
             labels,
@@ -147,7 +147,15 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
         None => text.grant(&command.grant, now),
     };
     let granted = granted.map_err(unchanged)?;
-    file.write(&granted.content)?;
+    let added = if command.removes {
+        &[][..]
+    } else {
+        &command.grant.channels
+    };
+    let shared_key = command.shared_key.as_ref();
+    let (content, offer) =
+        key_file::offer_to_operator((file.content(), granted.content), added, shared_key);
+    file.write(&content)?;
     let is_confirmed = key_file::confirm(&command.server, &file)
         .inspect(|warning| say(warning))
         .is_none();
@@ -171,6 +179,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
                 .inspect(|text| say(text));
         }
     }
+    offer.inspect(|note| say(note));
     if command.removes {
         key_file::warn_of_error(error.as_deref());
         for reason in &granted.remaining {

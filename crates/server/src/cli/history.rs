@@ -11,6 +11,8 @@ use super::Arguments;
 use super::shared::arguments;
 use crate::backup::{medium, stall};
 use crate::config::Exit;
+use crate::config::layer::Env;
+use crate::installation::Installation;
 use crate::installation::owner;
 use crate::user::User;
 
@@ -58,9 +60,9 @@ pub struct HistoryRequest {
 #[derive(Parser)]
 #[command(name = "mles history", verbatim_doc_comment)]
 pub(super) struct History {
-    /// The server's history file (--history-file).
+    /// The server's history file (--history-file). [default: the file in the server's settings]
     #[arg(value_name = "FILE")]
-    file: PathBuf,
+    file: Option<PathBuf>,
 
     /// Print the messages of this channel, one JSON object per line.
     #[arg(long, value_name = "CHANNEL", group = "task")]
@@ -86,9 +88,15 @@ pub(super) struct History {
     check: bool,
 }
 
-pub(super) fn load(args: Arguments) -> Result<HistoryRequest, Exit> {
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryRequest, Exit> {
     let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
-    let (file, backup) = (given.file, given.backup);
+    let file = given
+        .file
+        .or_else(|| Installation::read(None, env)?.1.config.history_file);
+    let missing = "give the history file, because no server's settings name one";
+    let file = file.ok_or_else(|| Exit::mistakes(&[missing.to_owned()]))?;
+
+    let backup = given.backup;
     for path in [Some(&file), backup.as_ref(), given.files.as_ref()]
         .into_iter()
         .flatten()

@@ -31,8 +31,10 @@ pub(super) mod add;
 mod options;
 pub(super) mod reach;
 mod replace;
+mod trust;
 
 pub(super) use options::Invite;
+use trust::TrustOptions;
 
 /// What `mles invite` adds and prints. Line and link have no key yet.
 #[derive(Clone, Debug)]
@@ -64,6 +66,7 @@ pub struct InviteCommand {
     pub replace: Option<KeysToReplace>,
     /// Says that the address in the link is out of date.
     warning: Option<String>,
+    trust: TrustOptions,
 }
 
 /// The arguments of `mles invite --replace`.
@@ -113,7 +116,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let command = load(args, env)?;
     Ok(match &command.replace {
         Some(keys) => replace::run(&command.invitation, keys, command.warning)?,
-        None if command.show => add::show(&command.invitation, command.warning.as_ref())?,
+        None if command.show => add::show(&command)?,
         None => add::run(command)?,
     })
 }
@@ -134,12 +137,12 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let is_default_address =
         given.url.is_none() && settings.public_url.is_none() && config_file.is_none();
     let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
-            Some(path) => format!(
+            Some(path) if settings.invitation.is_none() => format!(
                 "the server has no key file: run mles setup; or add the line keys = \"keys\" to '{}', run this command again, and \
                  restart the server; from then on, every client needs a key",
                 path.display()
             ),
-            None => key_file::NO_FILE.to_owned(),
+            Some(_) | None => key_file::why_missing(&settings).to_owned(),
         }))?;
     let address = match &given.url {
         Some(url) => page_at(url),
@@ -159,6 +162,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         reach,
         show,
         replace,
+        trust: TrustOptions::of(&settings, given.url.is_some(), env),
         warning: former_address_warning(&settings)
             .filter(|_| given.url.is_none())
             .map(|warning| format!("warning: {warning}")),
@@ -172,6 +176,12 @@ pub(super) fn invitation_for_operator(
     mut channel: Vec<String>,
     settings: &Settings,
 ) -> Result<Invitation, String> {
+    channel.extend(
+        settings
+            .problem_channel
+            .iter()
+            .map(|name| keys::patterns::write(&Channels::One(name.clone()))),
+    );
     channel.push("*".to_owned());
     let options = Invite {
         who,

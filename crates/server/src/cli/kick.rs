@@ -37,7 +37,7 @@ pub(super) struct Kick {
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Kick = control::parse(args)?;
     let task = given.task().map_err(Exit::mistake)?;
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }
 
 impl Kick {

@@ -38,7 +38,7 @@ pub(super) struct Messages {
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Messages = control::parse(args)?;
     let task = given.task().map_err(Exit::mistake)?;
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }
 
 impl Messages {

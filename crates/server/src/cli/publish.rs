@@ -28,7 +28,11 @@ pub(super) struct Pub {
     config: CommandConfig,
 
     /// Send this message.
-    #[arg(value_name = "MESSAGE", group = "source")]
+    #[arg(
+        value_name = "MESSAGE",
+        group = "source",
+        allow_negative_numbers = true
+    )]
     text: Option<OsString>,
 
     /// Sender's name. By default, the key's name or USER@HOST, plus -2, -3 … if it is in use.
@@ -95,9 +99,23 @@ pub(super) struct Pub {
     timeout: Option<OsString>,
 }
 
+/// Lets the last argument be a reading such as `-3,5 °C`, because no option is a digit.
+fn with_negative_reading(args: Arguments) -> impl Iterator<Item = OsString> {
+    let mut words = Vec::from_iter(args);
+    let is_option = |word: &OsString| word.as_encoded_bytes().starts_with(b"-");
+    if let [.., before, last] = &words[..]
+        && matches!(last.as_encoded_bytes(), [b'-', b'0'..=b'9', ..])
+        && !is_option(before)
+        && !words.contains(&"--".into())
+    {
+        words.insert(words.len() - 1, "--".into());
+    }
+    words.into_iter()
+}
+
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<CommandConfig, Exit> {
     let mut check = Check::default();
-    let mut given: Pub = client::parse(args)?;
+    let mut given: Pub = client::parse(with_negative_reading(args))?;
     if let Some(caption) = &mut given.caption {
         crate::alert_text::fit_text(caption);
     }

@@ -110,7 +110,7 @@ impl HistoryCommand {
     /// # Errors
     /// `--help`, `--version`, or what is wrong, in one line.
     pub fn load(args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
-        let request = load_if("history", args, history::load)?;
+        let request = load_if("history", args, |args| history::load(args, &|_| None))?;
         if let Some(request) = &request
             && (request.checks || request.files.is_some())
         {
@@ -148,6 +148,6 @@ impl setup::SetupCommand {
 impl history::HistoryRequest {
     /// Like [`EraseCommand::load`].
     pub fn load(args: impl Iterator<Item = OsString>) -> Result<Option<Self>, Exit> {
-        load_if("history", args, history::load)
+        load_if("history", args, |args| history::load(args, &|_| None))
     }
 }

@@ -33,5 +33,5 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit
     } else {
         ControlTask::Restart
     };
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }

@@ -31,11 +31,6 @@ pub(super) struct Revoke {
     #[arg(long, value_name = "N")]
     line: Option<usize>,
 
-    /// The server's configuration file, which names the key file. You can also set MLES_CONFIG.
-    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]
-    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
-    config: Option<OsString>,
-
     /// Key file, if the configuration does not name one. You can also set MLES_KEYS.
     #[arg(long, value_name = "FILE")]
     keys: Option<OsString>,
@@ -47,12 +42,13 @@ pub(super) struct Revoke {
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Revoke = control::parse(args)?;
     let task = given.task(env)?;
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }
 
 impl Revoke {
     fn task(&self, env: Env<'_>) -> Result<ControlTask, Exit> {
-        let (settings, _) = settings_for_keys(self.config.clone(), self.keys.clone(), env)?;
+        let config = self.common.server.config.clone().map(Into::into);
+        let (settings, _) = settings_for_keys(config, self.keys.clone(), env)?;
         let no_file = "no key file is given: add --keys FILE with the server's key file, or --config FILE; \
                        on a server without personal keys, use mles kick";
         let file = settings.config.keys;

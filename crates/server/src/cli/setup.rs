@@ -16,10 +16,12 @@ use crate::installation::local_address::former_address_warning;
 use crate::installation::{Installation, Launcher};
 use crate::keys::{self, KeyList, parse_who};
 use crate::replicas::invited::invitation;
+use crate::terminal::say;
 
 mod address;
 pub(super) mod draft;
 pub(super) mod installation;
+mod own_server;
 mod replica;
 mod write;
 
@@ -106,6 +108,14 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
             return super::needs_history(args, env);
         }
         return replica::run(&config_path(given.config, env)?, env);
+    }
+    let installation = Installation::find(given.config, env);
+    if let Some(steps) = installation
+        .ok()
+        .and_then(|found| own_server::move_steps(&found, given.domain, env))
+    {
+        steps.iter().for_each(|line| say(line));
+        return Ok(ExitCode::FAILURE);
     }
     Ok(write::run(&load(args, env)?)?)
 }

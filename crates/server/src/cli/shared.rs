@@ -7,7 +7,7 @@ pub(crate) mod client;
 pub(crate) mod control;
 pub(crate) mod filter_names;
 pub(crate) mod hyphens;
-pub mod key_file;
+pub(crate) mod key_file;
 pub mod progress;
 pub(crate) mod qr_code;
 pub(crate) mod server_location;

@@ -23,5 +23,5 @@ pub(super) struct Status {
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Status = control::parse(args)?;
-    Ok(given.common.command(ControlTask::Status, env))
+    given.common.command(ControlTask::Status, env)
 }

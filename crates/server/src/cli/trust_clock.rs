@@ -28,5 +28,5 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit
     let task = ControlTask::TrustClock {
         is_confirmed: given.yes,
     };
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }

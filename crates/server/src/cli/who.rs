@@ -25,5 +25,5 @@ pub(super) struct Who {
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<ControlCommand, Exit> {
     let given: Who = control::parse(args)?;
     let task = ControlTask::Who(given.clients.filter().map_err(Exit::mistake)?);
-    Ok(given.common.command(task, env))
+    given.common.command(task, env)
 }

@@ -17,8 +17,9 @@ fn server() -> Command {
     let check = "Check the configuration and exit. Prints each setting with its value and origin, and how the server \
          treats peers. Checks the files that the settings name, and whether the server can listen on its addresses. \
          The exit status is 0 if the server can start. Otherwise it is 2, and each error is printed on its own line. \
-         A port that is in use or requires privileges only causes a note. With sudo, and without other options or \
-         variables, the program checks its installed service, as the service's user.";
+         A port that is in use or requires privileges only causes a note. Without other options, the program \
+         checks the file of mles setup. With sudo, and without variables, it checks its installed service, as the \
+         service's user.";
     let check_config = Arg::new("check-config").action(ArgAction::SetTrue);
     let restart = "Check whether this program can replace the running server, and exit. The server uses this option \
          itself when it restarts. To run the check, use mles restart --check.";

@@ -15,9 +15,10 @@ use super::page_address::parse_page;
 use super::server::{Config, LogFormat, Obstacle, Settings};
 use super::{cli, listen, report};
 use crate::keys::rate;
+use crate::silence::parse_channel;
 
 /// The settings that only [`Settings`] can contain.
-pub(super) const NOT_IN_CONFIG: [&str; 16] = [
+pub(super) const NOT_IN_CONFIG: [&str; 17] = [
     "backup",
     "memory",
     "public-url",
@@ -34,6 +35,7 @@ pub(super) const NOT_IN_CONFIG: [&str; 16] = [
     "ntfy",
     "expect",
     "alarm-channel",
+    "problem-channel",
 ];
 
 impl Config {
@@ -166,6 +168,7 @@ impl Settings {
             public_url: check.text("public-url", parse_page, String::clone),
             ntfy: check.switch("ntfy"),
             expectations: check.expectations(),
+            problem_channel: check.text("problem-channel", parse_channel, ToString::to_string),
             backup: check.path("backup"),
             inventory: check.inventory(file.clone(), &config, env),
             file,

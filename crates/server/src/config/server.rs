@@ -44,6 +44,8 @@ pub struct Settings {
     pub ntfy: bool,
     /// Which channels must have regular messages.
     pub expectations: Option<Expectations>,
+    /// The channel for the lasting problems of `mles status`.
+    pub(crate) problem_channel: Option<mles_sansio::Name>,
     /// The limit of `--memory`, in bytes.
     pub(crate) memory: Option<u64>,
     /// What follows from that limit.
@@ -77,6 +79,7 @@ impl From<Config> for Settings {
             private_channels: 0,
             ntfy: false,
             expectations: None,
+            problem_channel: None,
             memory: None,
             budgets: None,
             public_url: None,

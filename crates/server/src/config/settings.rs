@@ -384,6 +384,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "log-format": Text("FORMAT", 1), default: "text";
     }
     "Monitoring" {
+        /// Channel on which the server publishes each lasting problem of mles status as an alert. The alert is marked as
+        /// resolved when the problem ends. It names only the kind of problem, so other users may read the channel.
+        "problem-channel": Text("NAME", 1), example: &["server"];
+
         /// Address on which the server provides Prometheus metrics, over plain HTTP at /metrics. The IP address
         /// defaults to 127.0.0.1, and the port to 8078. Anyone who can connect to this address can read the metrics.
         "metrics": Text("ADDR[:PORT]", 1), example: &["127.0.0.1:8078"];

@@ -11,6 +11,7 @@ use mles_sansio::Source;
 use mles_sansio::control::{Filter, SlowedSender};
 use mles_sansio::history::RepairStatus;
 
+use super::alerts;
 use super::lists::address;
 use super::node::NodeHandle;
 use super::operator::Operator;
@@ -27,6 +28,9 @@ use crate::observe::refusals::Cause;
 use crate::program::{changed_settings, startup};
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The time after the start in which the status waits for the archive's figures.
+const FIRST_MEASUREMENT: Duration = Duration::from_secs(2);
 
 /// A sender that is slowed for longer causes a warning.
 const SLOWED_LONG: Duration = Duration::from_secs(60);
@@ -66,7 +70,7 @@ impl Operator {
         if let Some(backups) = self.meter.safeguards.backups.get() {
             backups.look();
         }
-        let metrics = self.meter.snapshot_with_storage();
+        let metrics = self.metrics_with_archive();
         let mut status = Status {
             state: "ok".to_owned(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -76,6 +80,9 @@ impl Operator {
             config: self.settings.file.as_deref().map(shown),
             channels: metrics.node.stats.channels,
             send_rate: rate::write(&self.settings.send_rate),
+            problem_channel: self.settings.problem_channel.as_deref().map(str::to_owned),
+            server_tag: Some(alerts::server_tag(&self.settings)),
+            is_invited_replica: self.settings.invitation.is_some(),
             ..Status::default()
         };
         self.check_node(&mut status);
@@ -91,6 +98,20 @@ impl Operator {
         }
         self.check_changes(&mut status);
         status
+    }
+
+    /// Just after the start, the writer has not measured the archive yet.
+    fn metrics_with_archive(&self) -> Snapshot {
+        let has_archive = !self.settings.archive.retentions.keeps_nothing();
+        loop {
+            let metrics = self.meter.snapshot_with_storage();
+            let storage = metrics.storage.as_ref();
+            let is_unmeasured = storage.is_some_and(|report| report.health.archive.is_none());
+            if !has_archive || !is_unmeasured || metrics.uptime > FIRST_MEASUREMENT {
+                return metrics;
+            }
+            std::thread::sleep(Duration::from_millis(20));
+        }
     }
 
     fn check_node(&self, status: &mut Status) {

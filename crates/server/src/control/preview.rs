@@ -116,7 +116,7 @@ pub(crate) fn erase_previewed(
 
 /// Whether a line of the key file has this label. If the server cannot tell, the answer is yes.
 #[must_use]
-pub fn has_label(server: &Client, who: &str) -> bool {
+pub(crate) fn has_label(server: &Client, who: &str) -> bool {
     let request = Request::HasLabel {
         who: who.to_owned(),
     };

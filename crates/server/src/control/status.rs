@@ -49,6 +49,12 @@ pub struct Status {
     pub push: Option<PushStatus>,
     /// The first 100 blocks of `mles kick`.
     pub blocks: Vec<BlockStatus>,
+    /// The channel on which the server publishes its lasting problems.
+    pub problem_channel: Option<String>,
+    /// Identifies this server in those alerts.
+    pub server_tag: Option<String>,
+    /// Whether the server is an invited replica, which admits no client.
+    pub is_invited_replica: bool,
     /// What the operator should look at.
     pub problems: Vec<Problem>,
 }

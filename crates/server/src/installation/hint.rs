@@ -68,7 +68,8 @@ pub(crate) fn unused_config_warning(settings: &Settings, env: Env<'_>) -> Option
     let is_unused = settings.file.is_none() && !settings.config.has_keys() && path.exists();
     is_unused.then(|| {
         format!(
-            "this server requires no key, because it does not use the settings from mles setup; to use them, add --config {}",
+            "this server requires no key, because it does not use the settings from mles setup; to use them, run mles serve, \
+             or add --config {}",
             shell_word(path.display().to_string())
         )
     })

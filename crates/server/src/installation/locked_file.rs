@@ -23,7 +23,7 @@ use crate::user::User;
 const ASIDE: &str = ".mles-edit";
 
 /// Other commands wait until this is dropped. Each error is one line that says what to do.
-pub struct LockedFile {
+pub(crate) struct LockedFile {
     file: File,
     /// Without symbolic links.
     path: PathBuf,
@@ -35,7 +35,7 @@ pub struct LockedFile {
 
 impl LockedFile {
     /// Waits for the lock of an existing file.
-    pub fn open(path: &Path) -> Result<Self, String> {
+    pub(crate) fn open(path: &Path) -> Result<Self, String> {
         Self::lock_as_owner(path, false)
     }
 
@@ -88,12 +88,12 @@ impl LockedFile {
     }
 
     /// The bytes of the file.
-    pub fn content(&self) -> &[u8] {
+    pub(crate) fn content(&self) -> &[u8] {
         &self.content
     }
 
     /// Replaces the content.
-    pub fn write(&mut self, content: &[u8]) -> Result<(), String> {
+    pub(crate) fn write(&mut self, content: &[u8]) -> Result<(), String> {
         let _acting = self.user.enter();
         if content != self.content {
             self.store(content)

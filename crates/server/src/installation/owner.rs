@@ -148,6 +148,15 @@ pub(crate) fn account(name: &str) -> Option<Ids> {
     })
 }
 
+pub(crate) fn home_of(name: &str) -> Option<PathBuf> {
+    Some(
+        output("getent", ["passwd", name])?
+            .split(':')
+            .nth(5)?
+            .into(),
+    )
+}
+
 fn service_user() -> Option<String> {
     Unit::read(Path::new("/"))?.words("User").pop()
 }

@@ -67,6 +67,14 @@ impl<'a> KeyText<'a> {
         })
     }
 
+    /// The lines without errors, with their numbers.
+    pub(crate) fn numbered_rules(&self) -> impl Iterator<Item = (usize, &Rule)> {
+        self.lines
+            .rules
+            .iter()
+            .map(|(number, rule)| (*number, rule))
+    }
+
     pub(super) fn rules(&self) -> impl Iterator<Item = &Rule> + Clone {
         self.lines.rules.iter().map(|(_, rule)| rule)
     }

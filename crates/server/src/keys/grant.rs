@@ -6,6 +6,9 @@ use super::edit::{Edit, KeyText};
 use super::narrow::reservation;
 use super::patterns::{describe, includes, overlap, write};
 
+/// A line with this many channels gets no more by itself, so that many sensors do not fill the page.
+const OFFERED_MAX: usize = 30;
+
 /// The keys and the channels of `mles grant`.
 #[derive(Clone, Debug)]
 pub struct Grant {
@@ -82,6 +85,31 @@ impl KeyText<'_> {
         let mut granted = self.granted(&edit, Vec::new())?;
         granted.rules.extend(edit.added);
         Ok(granted)
+    }
+
+    /// Names channels on each line that may moderate all channels already, so no key gains a permission.
+    pub(crate) fn offer(&self, channels: &[Channels], unix: u64) -> Result<Granted, String> {
+        let all = Channels::Prefix("".into());
+        let is_operator = |rule: &&Rule| {
+            rule.key.is_some()
+                && rule.may_moderate
+                && !rule.is_expired(unix)
+                && rule.channels.contains(&all)
+        };
+
+        let mut edit = Edit::default();
+        for rule in self.rules().filter(is_operator) {
+            let mut extended = rule.clone();
+            for channel in channels {
+                if !extended.channels.contains(channel) && extended.channels.len() < OFFERED_MAX {
+                    extended.channels.push(channel.clone());
+                }
+            }
+            if extended != *rule {
+                edit.changed.insert(rule, extended);
+            }
+        }
+        self.granted(&edit, Vec::new())
     }
 
     /// `from=` applies to a whole line, so the channels get a line of their own.

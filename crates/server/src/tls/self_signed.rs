@@ -132,6 +132,16 @@ pub fn kept_certificates(directory: &Path) -> Vec<CertificateDer<'static>> {
     [FILE, NAMED].into_iter().filter_map(certificate).collect()
 }
 
+/// The certificate that [`local_certificate`] has chosen for these names, if the server has run.
+pub(crate) fn certificate_in_use(
+    directory: &Path,
+    others: &[ServerName<'static>],
+) -> Option<CertificateDer<'static>> {
+    let covering = |file| load(&directory.join(file), others, SystemTime::now()).ok();
+    let (identity, _) = covering(FILE).or_else(|| covering(NAMED))?;
+    Some(identity.certificate().clone())
+}
+
 /// A warning if other users can read the private key. Only the operator knows whether they are trusted.
 pub(super) fn exposure_warning(origin: &Origin) -> Option<String> {
     let Origin::Kept(path) = origin else {

@@ -27,6 +27,10 @@ impl Node {
                 }
             }
             Input::Lift(filter) => control::Output::Lifted(cx.blocks.lift(now, &filter)),
+            Input::Announce(channel, frame) => {
+                let is_possible = !cx.shutting_down && !channel.is_empty();
+                control::Output::Announced(is_possible.then(|| self.announce(&channel, frame)))
+            }
         };
         self.cx.out.emit(Output::Control(answer));
     }

@@ -4,6 +4,7 @@ use crate::access::{Denial, Refusal, Rights};
 use crate::api::{EntryId, Frame, Key, Name, Now};
 use crate::channel::Position;
 use crate::channel::accept::NewMessage;
+use crate::control::SERVER_UID;
 use crate::node::Node;
 use crate::node::deliver::Sender;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
@@ -169,6 +170,13 @@ impl Node {
                 sender,
             })
         })
+    }
+
+    /// Publishes a message of the server itself.
+    pub(super) fn announce(&mut self, channel: &Name, frame: Frame) -> EntryId {
+        let sender = Identity::of_node(SERVER_UID.into());
+        let (_, origin, seq) = self.accept_published(channel, &sender, frame, None);
+        EntryId::new(origin, seq)
     }
 
     /// Returns the position of the entry. The channel may exist only for this moment.

@@ -2,11 +2,7 @@
 
 use crate::api::GroupId;
 use crate::node::Node;
-use crate::publish::Identity;
 use crate::silence::Input;
-
-/// The sender of alarms.
-const UID: &str = "mles";
 
 impl Node {
     /// A channel has a new or restored message of this time.
@@ -24,7 +20,7 @@ impl Node {
             return;
         }
         if let Some((channel, frame)) = self.silence.take_due(&mut self.cx) {
-            self.accept_published(&channel, &Identity::of_node(UID.into()), frame, None);
+            self.announce(&channel, frame);
         }
         self.follow_watches();
     }

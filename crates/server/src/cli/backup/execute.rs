@@ -9,11 +9,12 @@ use super::Options;
 use crate::backup::save::{self, Destination, Saved};
 use crate::backup::{daily, stall};
 use crate::cli::shared::progress::with_progress;
+use crate::cli::shared::server_location::uses_file;
 use crate::cli::shared::{arguments, key_file};
 use crate::cli::{Arguments, Failure};
-use crate::config::Settings;
 use crate::config::inventory::{self, Inventory};
 use crate::config::layer::Env;
+use crate::config::{Exit, Settings};
 use crate::control::{Client, Status};
 use crate::installation::Installation;
 use crate::installation::SERVICE_CONFIG;
@@ -25,7 +26,14 @@ use crate::user::User;
 
 pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
-    let directory = &options.directory.clone();
+    let directory = &options.directory.clone().or_else(|| {
+        let (_, settings) = Installation::read(options.config.clone(), env)?;
+        settings.backup
+    });
+    let missing = "give the directory for the backup, because the server has no setting backup";
+    let directory = directory
+        .as_ref()
+        .ok_or_else(|| Exit::mistakes(&[missing.to_owned()]))?;
     if options.daily {
         daily::run(directory)?;
         return Ok(ExitCode::SUCCESS);
@@ -147,11 +155,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     );
     let mut servers = Client::find_all(&location);
     if installed.is_named {
-        let real = |path: &Path| path.canonicalize().ok();
-        servers.retain(|server| {
-            let config = server.status().ok().and_then(|status| status.config);
-            config.is_some_and(|config| real(config.as_ref()) == real(&installed.config_file))
-        });
+        servers.retain(|server| uses_file(server, &installed.config_file));
     }
     match (&servers[..], file) {
         ([], None) => Err(

@@ -40,9 +40,9 @@ fn coverage(coverage: &CoverageStatus, whose: &str, is_linked: bool) -> String {
         text += ", except what keep-bytes has removed";
     }
     if coverage.backlog > 0 {
-        text += &format!("; backlog in {}", counted(coverage.backlog, "channel"));
+        text += &format!("; still copying {}", counted(coverage.backlog, "channel"));
     } else if is_linked {
-        text += "; no backlog";
+        text += "; nothing left to copy";
     }
     text
 }

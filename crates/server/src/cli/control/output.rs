@@ -6,15 +6,16 @@ use std::process::ExitCode;
 
 use crate::control::ClientFilter;
 use serde::Serialize;
+use unicode_width::UnicodeWidthStr;
 
 use crate::channel_names::{is_visible, spell};
 use crate::terminal::one_line;
 
 /// The characters of a name in a table.
-pub(super) const NAME_WIDTH: usize = 32;
+pub(in crate::cli) const NAME_WIDTH: usize = 32;
 
 /// Prints the result of a change. The exit code reports the change, whether or not anybody reads stdout.
-pub(super) fn report(is_json: bool, object: &impl Serialize, text: &str) {
+pub(in crate::cli) fn report(is_json: bool, object: &impl Serialize, text: &str) {
     let line = if is_json {
         json(object)
     } else {
@@ -24,7 +25,7 @@ pub(super) fn report(is_json: bool, object: &impl Serialize, text: &str) {
 }
 
 /// Prints lines that are already escaped.
-pub(super) fn print(lines: impl IntoIterator<Item = String>) -> Result<ExitCode, String> {
+pub(in crate::cli) fn print(lines: impl IntoIterator<Item = String>) -> Result<ExitCode, String> {
     let mut stdout = BufWriter::new(io::stdout().lock());
     let written = lines
         .into_iter()
@@ -38,7 +39,7 @@ pub(super) fn print(lines: impl IntoIterator<Item = String>) -> Result<ExitCode,
 }
 
 /// One line of JSON, with escapes for control characters and invisible characters.
-pub(super) fn json(value: &impl Serialize) -> String {
+pub(in crate::cli) fn json(value: &impl Serialize) -> String {
     let mut line = String::new();
     for c in serde_json::to_string(value).unwrap_or_default().chars() {
         if c.is_ascii() && !c.is_control() || !c.is_ascii() && is_visible(c) {
@@ -53,7 +54,7 @@ pub(super) fn json(value: &impl Serialize) -> String {
 }
 
 /// Text from the server for a table: escaped, and cut off after `width` characters.
-pub(super) fn cell(text: &str, width: usize) -> String {
+pub(in crate::cli) fn cell(text: &str, width: usize) -> String {
     let mut spelled = spell(text);
     if spelled.chars().count() > width {
         spelled = spelled.chars().take(width - 1).chain(['…']).collect();
@@ -62,19 +63,23 @@ pub(super) fn cell(text: &str, width: usize) -> String {
 }
 
 /// The lines of a table. A heading that begins with `>` aligns its column on the right.
-pub(super) fn table<const N: usize>(headings: [&str; N], rows: Vec<[String; N]>) -> Vec<String> {
+pub(in crate::cli) fn table<const N: usize>(
+    headings: [&str; N],
+    rows: Vec<[String; N]>,
+) -> Vec<String> {
     let first = headings.map(|it| it.trim_start_matches('>').to_owned());
     let rows = Vec::from_iter([first].into_iter().chain(rows));
     let widths: [usize; N] = std::array::from_fn(|column| {
-        let widths = rows.iter().map(|row| row[column].chars().count());
+        let widths = rows.iter().map(|row| row[column].width());
         widths.max().unwrap_or(0)
     });
     let line = |row: &[String; N]| {
         let mut line = String::new();
         for ((text, width), heading) in row.iter().zip(widths).zip(headings) {
+            let padding = " ".repeat(width - text.width());
             let _ = match heading.starts_with('>') {
-                true => write!(line, "{text:>width$}  "),
-                false => write!(line, "{text:width$}  "),
+                true => write!(line, "{padding}{text}  "),
+                false => write!(line, "{text}{padding}  "),
             };
         }
         line.trim_end().to_owned()
@@ -83,12 +88,12 @@ pub(super) fn table<const N: usize>(headings: [&str; N], rows: Vec<[String; N]>)
 }
 
 /// Such as `1 session` or `2 sessions`.
-pub(super) fn counted(count: u64, noun: &str) -> String {
+pub(in crate::cli) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A size in the largest unit in which it is at least 10.
-pub(super) fn size(bytes: u64) -> String {
+pub(in crate::cli) fn size(bytes: u64) -> String {
     let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
     let unit = units.into_iter().find(|(unit, _)| bytes >= 10 * unit);
     let (unit, name) = unit.unwrap_or((1, "B"));
@@ -96,7 +101,7 @@ pub(super) fn size(bytes: u64) -> String {
 }
 
 /// A time in the largest unit in which it is at least 2: the number, and the unit's name.
-pub(super) fn in_units(seconds: u64) -> (u64, &'static str) {
+pub(in crate::cli) fn in_units(seconds: u64) -> (u64, &'static str) {
     let units = [(86_400, "day"), (3600, "hour"), (60, "minute")];
     let unit = units.into_iter().find(|(unit, _)| seconds >= 2 * unit);
     let (unit, name) = unit.unwrap_or((1, "second"));
@@ -104,13 +109,13 @@ pub(super) fn in_units(seconds: u64) -> (u64, &'static str) {
 }
 
 /// Such as `14 minutes`.
-pub(super) fn duration(seconds: u64) -> String {
+pub(in crate::cli) fn duration(seconds: u64) -> String {
     let (count, unit) = in_units(seconds);
     counted(count, unit)
 }
 
 /// A filter as it is written on the command line.
-pub(super) fn describe(filter: &ClientFilter) -> String {
+pub(in crate::cli) fn describe(filter: &ClientFilter) -> String {
     let options = [
         ("", &filter.who),
         ("--name ", &filter.name),
@@ -132,6 +137,15 @@ mod tests {
         let line = json(&name);
         assert_eq!(line, r#""Zoë\u200b\u007f\u009b\u202e\udb40\udd00👍\n""#);
         assert_eq!(serde_json::from_str::<String>(&line).unwrap(), name);
+    }
+
+    #[test]
+    fn a_wide_character_takes_two_columns() {
+        let rows = ["太郎", "taro"].map(|name| [name.to_owned(), "x".to_owned()]);
+        assert_eq!(
+            table(["WHO", "N"], rows.into()),
+            ["WHO   N", "太郎  x", "taro  x"]
+        );
     }
 
     #[test]

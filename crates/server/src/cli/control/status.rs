@@ -46,9 +46,14 @@ fn lines(status: &Status) -> Vec<String> {
         .as_ref()
         .map(|it| format!(", settings in {it}"));
     let file = file.unwrap_or_default();
-    let mut lines = vec![format!(
+    let mut lines = vec![verdict(status)];
+    let problems = status.problems.iter();
+    lines.extend(problems.map(|problem| format!("{}: {}", problem.severity, problem.text)));
+    lines.push(String::new());
+    lines.push(format!(
         "mles {version}, process {pid}, up {uptime}, listening on {addresses}{file}"
-    )];
+    ));
+
     let mut add = |label: &str, text: String| lines.push(format!("{label:12} {text}"));
     add("Sessions", sessions(status));
     add("History", history(&status.history));
@@ -76,6 +81,7 @@ fn lines(status: &Status) -> Vec<String> {
     }
     let keys = match &status.keys {
         Some(keys) => format!("{} valid, {} expired or revoked", keys.valid, keys.expired),
+        None if status.is_invited_replica => "managed on the main server".to_owned(),
         None => "no key file".to_owned(),
     };
     add(
@@ -118,13 +124,34 @@ fn lines(status: &Status) -> Vec<String> {
             ),
         );
     }
-    lines.extend(
-        status
-            .problems
-            .iter()
-            .map(|it| format!("{}: {}", it.severity, it.text)),
-    );
+    add("Problems", problem_channel(status));
     lines
+}
+
+fn verdict(status: &Status) -> String {
+    let count = |severity: &str| {
+        let problems = status.problems.iter();
+        let count = problems
+            .filter(|problem| problem.severity == severity)
+            .count();
+        (count > 0).then(|| counted(count as u64, severity))
+    };
+    match Vec::from_iter(["error", "warning"].into_iter().filter_map(count))[..] {
+        [] => "The server is running, and has no problems.".to_owned(),
+        ref counts => format!("The server has {}.", counts.join(" and ")),
+    }
+}
+
+fn problem_channel(status: &Status) -> String {
+    match (&status.problem_channel, &status.server_tag) {
+        (Some(channel), Some(tag)) if status.peers.is_some() => {
+            format!("are published on the channel '{channel}', as those of server {tag}")
+        }
+        (Some(channel), _) => format!("are published on the channel '{channel}'"),
+        (None, _) if status.is_invited_replica => "appear only here".to_owned(),
+        (None, _) => "appear only here; to get them on your phone, add the setting problem-channel"
+            .to_owned(),
+    }
 }
 
 fn sessions(status: &Status) -> String {
@@ -175,8 +202,8 @@ fn archive(archive: &ArchiveStatus) -> String {
         text += &format!(", oldest message from {oldest:.10}");
     }
     text += &match archive.holes {
-        0 => ", no holes".to_owned(),
-        holes => format!(", {}", counted(holes, "hole")),
+        0 => ", no messages missing".to_owned(),
+        holes => format!(", messages missing in {}", counted(holes, "place")),
     };
     if archive.missing_payloads > 0 {
         text += &format!(", {}", counted(archive.missing_payloads, "missing file"));

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use mles_common::client::link::Link;
 use mles_common::io::text;
-use mles_sansio::access::{Channels, Rights, Rule};
+use mles_sansio::access::{Channels, Rule};
 
+use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
 use crate::encoded_text;
@@ -18,6 +19,7 @@ use crate::installation::locked_file::{LockedFile, remove_leftover};
 use crate::keys::edit::KeyText;
 use crate::keys::labels;
 use crate::keys::{self, KeyList, KeysWatch};
+use crate::program::banner::shell_word;
 use crate::terminal::say;
 
 pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
@@ -28,6 +30,9 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let Invitation {
         file, line, link, ..
     } = &invitation;
+    let shared_key = invitation.shared_key.as_ref();
+    let (after, offer) =
+        key_file::offer_to_operator((&before, after), &line.0.channels, shared_key);
     locked.write(&after)?;
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
     drop(locked);
@@ -44,6 +49,8 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
         line.explain(0)
     )];
     lines.extend(command.reach);
+    lines.extend(offer);
+    lines.extend(commands(link, &line.0, &command.trust));
     lines.extend(notes(&invitation, &list, before.is_empty(), is_private));
     lines.extend(command.warning);
     let number = list.lines.last().map_or(0, |(number, _)| *number);
@@ -81,7 +88,8 @@ pub(crate) fn print_link(link: &Link) -> Result<(), String> {
 }
 
 /// Prints the link of each valid line of WHO.
-pub(super) fn show(invitation: &Invitation, warning: Option<&String>) -> Result<ExitCode, String> {
+pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
+    let invitation = &command.invitation;
     let (file, who) = (&invitation.file, &invitation.line.0.who);
     remove_leftover(&file.path).inspect(|warning| say(&format!("warning: {warning}")));
     let content = file.read(2 * keys::BYTES_MAX)?;
@@ -101,12 +109,14 @@ pub(super) fn show(invitation: &Invitation, warning: Option<&String>) -> Result<
         return Err(format!("'{path}' has no valid key of {who}: {advice}"));
     }
     for line in valid {
-        print_link(&invitation.link_for(&line.0))?;
+        let link = invitation.link_for(&line.0);
+        print_link(&link)?;
         let notes = Vec::from_iter(
             [line.explain(now)]
                 .into_iter()
+                .chain(commands(&link, &line.0, &command.trust))
                 .chain(private_note(&line.0))
-                .chain(warning.cloned()),
+                .chain(command.warning.clone()),
         );
         show_notes(invitation, &line.0, &notes, None);
     }
@@ -125,6 +135,33 @@ pub(super) fn private_note(rule: &Rule) -> Option<String> {
     })
 }
 
+/// The commands that use a link. They work on any machine.
+fn commands(link: &Link, rule: &Rule, trust: &TrustOptions) -> Vec<String> {
+    let channel = if link.channel.is_some() {
+        ""
+    } else {
+        " --channel NAME"
+    };
+    let TrustOptions { mles, curl, note } = trust;
+    if rule.rights.may_read() {
+        return vec![format!(
+            "Anyone with the link can join, in a browser or with: mles talk 'LINK'{channel}{mles}"
+        )];
+    }
+
+    let commands = [
+        format!("To send: mles pub 'LINK'{channel}{mles} MESSAGE"),
+        format!(
+            "Or: curl -f{curl} -d MESSAGE {}",
+            shell_word(link.reveal_for_curl())
+        ),
+    ];
+    commands
+        .into_iter()
+        .chain(note.map(str::to_owned))
+        .collect()
+}
+
 /// What the host has to know. `list` includes the new line.
 fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bool) -> Vec<String> {
     let rule = &invitation.line.0;
@@ -137,18 +174,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
     let valid = others.filter(|other| other.key.is_some() && !other.is_expired(now));
     let earlier = valid.filter(|other| labels::have_one_holder(rule, other));
     let earlier = BTreeSet::from_iter(earlier.map(|other| &*other.who));
-    let channel = match invitation.link.channel {
-        Some(_) => "",
-        None => " --channel NAME",
-    };
     let notes = [
-        Some(match rule.rights {
-            Rights::Write => format!("To send: mles pub 'LINK'{channel} MESSAGE"),
-            Rights::Read | Rights::ReadWrite => format!(
-                "Anyone with the link can join, in a browser or with: mles talk 'LINK'{channel}"
-            ),
-        }),
-        (rule.rights == Rights::Write).then(|| format!("Or: curl -f -d MESSAGE '{}'", invitation.link.reveal_for_curl())),
         private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
         (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),

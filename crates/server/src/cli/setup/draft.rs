@@ -140,6 +140,11 @@ impl<'a> Draft<'a> {
             "120/m,256MiB/h",
             "Slow down a key that sends more than this, such as a looping script.",
         );
+        self.add(
+            "problem-channel",
+            "server",
+            "Publish lasting problems, such as a failed backup, as alerts on this channel.",
+        );
         self.add_memory();
         if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
             self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");

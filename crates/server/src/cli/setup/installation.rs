@@ -13,7 +13,7 @@ use crate::config::Settings;
 use crate::config::layer::Env;
 use crate::control::Client;
 use crate::installation::hint;
-use crate::installation::{Launcher, SERVICE_DIRECTORY, usual_config};
+use crate::installation::{Installation, Launcher, SERVICE_DIRECTORY, usual_config};
 use crate::keys::patterns;
 use crate::program::{banner, listen};
 
@@ -65,7 +65,10 @@ impl Launcher {
 
     /// `page` is the address at which users reach the server.
     pub(crate) fn start_command(self, path: &Path, settings: &Settings, page: &str) -> String {
+        let usual = Installation::find(None, &|name| std::env::var_os(name));
+        let is_usual = usual.is_ok_and(|usual| !usual.is_named && usual.config_file == path);
         let program = match self {
+            Self::Manual if is_usual => return format!("{} serve", hint::program()),
             Self::Service => return "sudo systemctl restart mles".to_owned(),
             Self::Container => docker_run(path, settings, page),
             Self::Manual => hint::program(),

@@ -14,6 +14,7 @@ use crate::cli::invite::add::{print_link, with_line};
 use crate::cli::shared::{key_file, qr_code};
 use crate::installation::hint;
 use crate::installation::locked_file::{LockedFile, explain};
+use crate::keys::edit::KeyText;
 use crate::keys::{self, KeyList, Line};
 use crate::program::banner::shell_word;
 
@@ -80,7 +81,9 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
     }
     let before = keys.content().to_vec();
     let valid = valid_rules(invitation, &before)?;
-    let (rule, after) = operator_key(invitation, &valid, &before)?;
+    let names_problems = command.added.contains(&"problem-channel");
+    let (rule, after) = operator_key(invitation, &valid, &before, names_problems)?;
+    let is_new_key = valid.iter().all(|other| other.key != rule.key);
     let link = invitation.link_for(&rule);
     // After a crash between the two writes, a second run finds the key, and completes the configuration.
     keys.write(&after)?;
@@ -109,11 +112,7 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
         [] => format!("'{}' already contains all settings.", path.display()),
         added => format!("Added to '{}': {}", path.display(), added.join(", ")),
     });
-    let action = if after == before {
-        "Found in"
-    } else {
-        "Added to"
-    };
+    let action = if is_new_key { "Added to" } else { "Found in" };
     notes.push(format!(
         "{action} '{}': {}",
         invitation.file.path.display(),
@@ -121,7 +120,7 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
     ));
     for other in valid
         .iter()
-        .filter(|other| other.may_moderate && after != before)
+        .filter(|other| other.may_moderate && is_new_key)
     {
         let revoke = hint::command(&format!("revoke {}", shell_word(other.who.to_string())));
         notes.push(format!(
@@ -159,18 +158,32 @@ fn valid_rules(invitation: &Invitation, content: &[u8]) -> Result<Vec<Rule>, Str
         .collect())
 }
 
-/// The operator's rule, and a key file that contains it.
+/// The operator's rule, and a key file that contains it. `names_problems`: the setting `problem-channel` is new.
 fn operator_key(
     invitation: &Invitation,
     valid: &[Rule],
     content: &[u8],
+    names_problems: bool,
 ) -> Result<(Rule, Vec<u8>), String> {
     let wanted = &invitation.line.0;
     if let Some(rule) = valid
         .iter()
         .find(|rule| rule.name == wanted.name && rule.may_moderate)
     {
-        return Ok((rule.clone(), content.to_vec()));
+        // Only the channel for problems is added, which stands before the pattern for all channels.
+        let problems = wanted
+            .channels
+            .iter()
+            .rev()
+            .nth(1)
+            .filter(|_| names_problems);
+        let text = KeyText::new(content, invitation.shared_key.as_ref())?;
+        let granted = text.offer(&Vec::from_iter(problems.cloned()), key_file::now())?;
+        let extended = granted
+            .rules
+            .into_iter()
+            .find(|other| other.key == rule.key);
+        return Ok((extended.unwrap_or_else(|| rule.clone()), granted.content));
     }
     if let Some(other) = valid
         .iter()

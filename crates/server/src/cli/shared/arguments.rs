@@ -119,14 +119,24 @@ fn wrong_command(error: &clap::Error, program: &Command) -> Option<String> {
     if word.contains("://") {
         return Some("an address needs a command: mles talk 'LINK', or pub or sub".to_owned());
     }
+    if word == "stop" {
+        return Some("there is no command 'stop': press Ctrl-C in the server's terminal, or run sudo systemctl stop mles".to_owned());
+    }
     let similar = match error.get(ContextKind::SuggestedSubcommand) {
         Some(ContextValue::Strings(similar)) => similar.last(),
         Some(_) | None => None,
     };
-    let similar = similar.map_or_else(String::new, |name| format!(", did you mean {name}?"));
-    Some(format!(
-        "there is no command '{word}'{similar}; -h lists the commands"
-    ))
+    let similar = if word == "start" {
+        Some("serve")
+    } else {
+        similar.map(String::as_str)
+    };
+    Some(match similar {
+        Some(name) => {
+            format!("there is no command '{word}', did you mean {name}? -h lists the commands")
+        }
+        None => format!("there is no command '{word}'; -h lists the commands"),
+    })
 }
 
 /// clap's first line and its tips, without the usage that follows.

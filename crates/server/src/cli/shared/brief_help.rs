@@ -1,20 +1,17 @@
-//! The text of `mles -h`, which fits a terminal of 24 lines and 80 columns.
+//! The text of `mles -h`, which fits a terminal of 80 columns.
 
 use clap::{Arg, Command};
 
-use crate::cli::COMMANDS;
+use crate::cli::{COMMANDS, Row};
+
+/// The length of the longest command.
+const NAME_WIDTH: usize = 11;
 
 /// The arguments of each example, and what it does.
 const EXAMPLES: [(&str, &str); 3] = [
-    ("", "Run a server on localhost"),
-    (
-        "talk wss://localhost:8077 -c lobby",
-        "Chat on the channel lobby",
-    ),
-    (
-        "pub wss://localhost:8077 -c lobby Hello",
-        "Publish a message there",
-    ),
+    ("setup --name Alice", "Set up a server, and print your link"),
+    ("serve", "Start that server"),
+    ("invite bob --channel family", "Print a link for a friend"),
 ];
 
 /// Lists the commands, the options that have a summary, and the examples.
@@ -22,27 +19,30 @@ pub(crate) fn text(program: &Command) -> String {
     let name = program.get_name();
     let about = |command: &Command| command.get_about().unwrap_or_default().to_string();
     let command_names = program.get_subcommand_value_name().unwrap_or_default();
-    let commands = COMMANDS.iter().zip(program.get_subcommands());
-    let commands = commands.filter(|(row, _)| row.listed_with.is_none());
-    let commands = commands.map(|(row, command)| {
-        let others = COMMANDS
-            .iter()
-            .filter(|other| other.listed_with == Some(row.name));
-        let others = Vec::from_iter(others.map(|other| other.name)).join(", ");
-        let also = if others.is_empty() { "" } else { "; also " };
-        (row.name.to_owned(), about(command) + also + &others)
-    });
+    let command_row = |row: &Row| {
+        let command = program.find_subcommand(row.name);
+        (
+            format!("{:NAME_WIDTH$}", row.name),
+            command.map(about).unwrap_or_default(),
+        )
+    };
+    let group = |(heading, rows): &(&str, &[Row])| {
+        format!(
+            "{heading}:\n{}\n",
+            table(rows.iter().map(command_row).collect())
+        )
+    };
     let options = program.get_arguments();
     let options = options.filter(|option| !option.is_hide_short_help_set());
     let examples = EXAMPLES.map(|(line, purpose)| (format!("{name} {line}"), purpose.to_owned()));
     format!(
         "{}\n\
-         Usage: {name} [OPTIONS]  or  {name} {command_names}\n\n\
-         Commands:\n{}\n\
+         Usage: {name} {command_names}  or  {name} [OPTIONS]\n\n\
+         {}\
          Common server options ({name} --help lists all options):\n{}\n\
          Examples:\n{}",
         about(program),
-        table(commands.collect()),
+        String::from_iter(COMMANDS.iter().map(group)),
         table(options.map(option_row).collect()),
         table(examples.into()),
     )

@@ -9,7 +9,7 @@ use mles_sansio::Key;
 
 use super::arguments;
 use super::filter_names::name;
-use super::server_location::ServerLocation;
+use super::server_location::RunningServer;
 use crate::cli::Arguments;
 use crate::config::Exit;
 use crate::config::layer::Env;
@@ -78,7 +78,7 @@ pub(crate) struct Common {
     json: bool,
 
     #[command(flatten)]
-    server: ServerLocation,
+    pub(crate) server: RunningServer,
 }
 
 #[derive(Args)]
@@ -105,12 +105,12 @@ pub(crate) fn parse<T: Parser>(args: Arguments) -> Result<T, Exit> {
 }
 
 impl Common {
-    pub(crate) fn command(self, task: ControlTask, env: Env<'_>) -> ControlCommand {
-        ControlCommand {
+    pub(crate) fn command(self, task: ControlTask, env: Env<'_>) -> Result<ControlCommand, Exit> {
+        Ok(ControlCommand {
             task,
             is_json: self.json,
-            server: self.server.resolve(env),
-        }
+            server: self.server.resolve(env)?,
+        })
     }
 }
 

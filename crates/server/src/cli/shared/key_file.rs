@@ -1,5 +1,6 @@
 //! What the commands that change the key file have in common.
 
+use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::Path;
@@ -8,7 +9,11 @@ use std::process::ExitCode;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
+use mles_sansio::Key;
+use mles_sansio::access::Channels;
 
+use crate::cli::invite::is_omitted_from_links;
+use crate::config::Settings;
 use crate::control::{Client, Location};
 use crate::installation::locked_file::LockedFile;
 use crate::installation::owner;
@@ -19,18 +24,57 @@ use crate::user::User;
 
 pub(crate) const NO_FILE: &str = "no key file is given: add --keys FILE with the server's key file, or --config FILE; for a new server, run mles setup";
 
+/// Says what to do if the settings name no key file.
+pub(crate) fn why_missing(settings: &Settings) -> &'static str {
+    match settings.invitation {
+        Some(_) => "this server is a replica: run the command on its main server",
+        None => NO_FILE,
+    }
+}
+
+/// Names new channels on the operator's line, so that her page offers them. `before` is the file without the change
+/// that has added `channels`. Returns the new content, and a sentence for the operator.
+pub(crate) fn offer_to_operator(
+    (before, after): (&[u8], Vec<u8>),
+    channels: &[Channels],
+    shared_key: Option<&Key>,
+) -> (Vec<u8>, Option<String>) {
+    let offer = || {
+        let earlier = KeyText::new(before, shared_key).ok()?;
+        let is_named = |channel| {
+            earlier
+                .numbered_rules()
+                .any(|(_, rule)| rule.channels.contains(channel))
+        };
+        // A line that names a private channel changes who may join it.
+        let is_public = |channel: &Channels| matches!(channel, Channels::One(name) if !is_omitted_from_links(name));
+        let new = channels
+            .iter()
+            .filter(|channel| is_public(channel) && !is_named(channel));
+
+        let text = KeyText::new(&after, shared_key).ok()?;
+        let granted = text.offer(&Vec::from_iter(new.cloned()), now()).ok()?;
+        let labels = BTreeSet::from_iter(granted.rules.iter().map(|rule| &*rule.who));
+        let labels = Vec::from_iter(labels).join(" and ");
+        let fits = granted.content.len() as u64 <= keys::BYTES_MAX;
+        let note = format!("The page of {labels} now offers the new channel too.");
+        (fits && !labels.is_empty()).then_some((granted.content, Some(note)))
+    };
+    offer().unwrap_or((after, None))
+}
+
 /// The time in microseconds since 1970.
 pub(crate) fn now() -> u64 {
     Clock::new().now().unix
 }
 
 /// The first error in the file, if it has any.
-pub fn first_error(file: &NamedFile, text: &KeyText<'_>) -> Option<String> {
+pub(crate) fn first_error(file: &NamedFile, text: &KeyText<'_>) -> Option<String> {
     (!text.errors.is_empty()).then(|| keys::first_mistake(&keys::about(file, text.errors.clone())))
 }
 
 /// Explains what an error in the file means for the server.
-pub fn warn_of_error(error: Option<&str>) {
+pub(crate) fn warn_of_error(error: Option<&str>) {
     if let Some(error) = error {
         say(&format!(
             "warning: {error}; until you fix the file, the server only removes access, and cannot restart"

@@ -1,14 +1,15 @@
 //! The options with which a command finds the control socket of a running server.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use crate::config::Settings;
 use crate::config::layer::Env;
-use crate::control::Location;
-use crate::installation;
+use crate::config::{Exit, Settings};
+use crate::control::{Client, Location};
+use crate::installation::{self, Installation};
 
 // A doc comment would replace the description of each command that uses this.
 #[derive(Args, Default)]
@@ -20,6 +21,71 @@ pub(crate) struct ServerLocation {
     /// Use this control socket, if the server was started with --control. MLES_CONTROL also sets it.
     #[arg(long, value_name = "FILE")]
     control: Option<PathBuf>,
+}
+
+// The same for a command that needs nothing else from the settings.
+#[derive(Args)]
+pub(crate) struct RunningServer {
+    /// The server's configuration file. You can also set MLES_CONFIG.
+    /// [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]
+    #[arg(long, value_name = "FILE", verbatim_doc_comment)]
+    pub(crate) config: Option<PathBuf>,
+
+    #[command(flatten)]
+    location: ServerLocation,
+}
+
+impl RunningServer {
+    /// `--port`, `--control` and `MLES_CONTROL` come first. If the settings lead to no running server, only `--config`
+    /// keeps the command from using any other one.
+    pub(crate) fn resolve(self, env: Env<'_>) -> Result<Location, Exit> {
+        let usual = self.location.resolve(env);
+        let Location::Search {
+            directories,
+            port: None,
+        } = &usual
+        else {
+            return Ok(usual);
+        };
+        let is_required = self.config.is_some();
+        let Some((installation, settings)) = Installation::read(self.config, env) else {
+            return match is_required {
+                true => Err(Exit::mistakes(&[
+                    "--config: can't read this file".to_owned()
+                ])),
+                false => Ok(usual),
+            };
+        };
+
+        let of_settings = settings.control.clone().map(Location::Socket);
+        let mut servers = Vec::from_iter(of_settings.iter().flat_map(Client::find_all));
+        if servers.is_empty() && installation.is_named {
+            servers = Client::find_all(&usual);
+            servers.retain(|server| uses_file(server, &installation.config_file));
+        }
+
+        Ok(match (&servers[..], of_settings) {
+            ([server], _) => Location::Socket(server.socket().to_owned()),
+            (_, Some(socket)) if is_required => socket,
+            (_, None) if is_required => Location::Search {
+                directories: directories.clone(),
+                port: settings
+                    .config
+                    .listen
+                    .addresses()
+                    .first()
+                    .map(SocketAddr::port),
+            },
+            (_, Some(_) | None) => usual,
+        })
+    }
+}
+
+/// Whether a running server has read this configuration file.
+pub(crate) fn uses_file(server: &Client, file: &Path) -> bool {
+    let real = |path: &Path| path.canonicalize().ok();
+    let config = server.status().ok().and_then(|status| status.config);
+    config.is_some_and(|config| real(config.as_ref()) == real(file))
 }
 
 impl ServerLocation {

@@ -1,0 +1,231 @@
+//! The operator's path: the commands find the server of `mles setup`, and its problems arrive as alerts.
+
+use std::fs;
+use std::process::Command;
+use std::sync::Arc;
+
+use black_box::{Binary, Ended, Launch, Log, TempDir, Tool, unused_port};
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+black_box::suite!(a_failed_backup_becomes_an_alert_without_a_path,);
+
+black_box::once!(
+    the_printed_commands_work_on_another_machine,
+    the_operator_is_offered_new_channels_and_gains_nothing,
+    the_list_of_keys_shows_their_state_and_no_secret,
+    every_command_finds_the_server_by_its_settings,
+    the_check_covers_the_file_of_the_setup,
+);
+
+/// A user's home directory after `mles setup`.
+struct Home {
+    binary: Binary,
+    folder: Arc<TempDir>,
+    setup: Ended,
+}
+
+impl Home {
+    /// `settings` may contain `HOME`.
+    fn new(binary: &Binary, settings: &str) -> Self {
+        let folder = Arc::new(TempDir::new());
+        let settings = settings.replace("HOME", folder.path().to_str().unwrap());
+        fs::create_dir(folder.path().join("mles")).unwrap();
+        folder.file(
+            "mles/mles.toml",
+            format!("port = {}\n{settings}\n", unused_port()),
+        );
+
+        let launch = Launch::new(binary).home(&folder);
+        let setup = launch.line("setup localhost --name Alice").run();
+        setup.assert_code(0);
+        Self {
+            binary: *binary,
+            folder,
+            setup,
+        }
+    }
+
+    fn start(&self, line: &str) -> Tool {
+        let home = self.folder.path().to_str().unwrap();
+        let arguments = Vec::from_iter(line.split(' '));
+        Tool::start(&self.binary, &arguments, &[("XDG_DATA_HOME", home)])
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str) -> Ended {
+        let ended = self.start(line).wait();
+        ended.assert_code(0);
+        ended
+    }
+
+    fn serve(&self) -> Tool {
+        let server = self.start("serve");
+        wait_until_ready(server.stdout());
+        server
+    }
+
+    fn keys(&self) -> Vec<Value> {
+        let lines = self.run("keys --json").stdout;
+        Vec::from_iter(lines.iter().map(|line| line.parse().unwrap()))
+    }
+}
+
+fn wait_until_ready(stdout: &Log) {
+    stdout.wait_for("mles listens on ");
+}
+
+fn a_failed_backup_becomes_an_alert_without_a_path(binary: &Binary) {
+    let home = Home::new(binary, "backup = 'HOME/disk/backups'");
+    home.folder.file("disk", "This is no directory.");
+    let _server = home.serve();
+
+    let link = &home.setup.stdout[0];
+    assert!(link.contains("more=server"), "{link}");
+    let alert = home.run(&format!("sub {link} --channel server --count 1 --json"));
+    let alert: Value = alert.stdout[0].parse().unwrap();
+    let text = alert["payload"].as_str().unwrap();
+    assert!(
+        text.starts_with("**The daily backup needs attention**"),
+        "{text}"
+    );
+    assert!(
+        text.ends_with("(priority high)") && !text.contains('/'),
+        "{text}"
+    );
+
+    let status = home.start("status").wait();
+    status.assert_code(1);
+    assert!(
+        status.stdout[0].starts_with("The server has 1 warning"),
+        "{status:?}"
+    );
+}
+
+fn the_printed_commands_work_on_another_machine(binary: &Binary) {
+    let home = Home::new(binary, "");
+    let start = format!("    {} serve", binary.path().display());
+    assert!(home.setup.stderr.contains(&start), "{:?}", home.setup);
+    let _server = home.serve();
+
+    let invited = home.run("invite cron --channel it's --write");
+    let commands = invited.stderr.iter().filter_map(|line| {
+        let command = line
+            .strip_prefix("To send: ")
+            .or(line.strip_prefix("Or: "))?;
+        Some(
+            command
+                .replace("LINK", &invited.stdout[0])
+                .replace("MESSAGE", "'-3,5 °C'"),
+        )
+    });
+
+    let other_home = TempDir::new();
+    let programs = binary.path().parent().unwrap().to_owned();
+    for command in commands {
+        assert!(!command.contains("--insecure"), "{command}");
+        let output = Command::new("sh")
+            .args(["-c", &command])
+            .env_clear()
+            .env("HOME", other_home.path())
+            .env(
+                "PATH",
+                format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()),
+            )
+            .output();
+        let output = output.expect("sh runs");
+        assert!(output.status.success(), "{command}: {output:?}");
+    }
+
+    let link = &home.setup.stdout[0];
+    let received = home.run(&format!("sub {link} --channel it's --history"));
+    assert_eq!(received.stdout, ["-3,5 °C"; 2]);
+}
+
+fn the_operator_is_offered_new_channels_and_gains_nothing(binary: &Binary) {
+    let home = Home::new(binary, "");
+    home.run("invite helper --channel house.* --moderate");
+    home.run("invite grafana --channel alerts,house.pump,jobs.* --write");
+    home.run("invite bob --channel family,aBcDeFgHiJkLmNoPqRsTuV");
+    home.run("grant bob --channel kids");
+
+    let keys = home.keys();
+    let expected = json!(["family", "server", "*", "alerts", "house.pump", "kids"]);
+    assert_eq!(keys[0]["channels"], expected);
+    assert_eq!(keys[1]["channels"], json!(["house.*"]));
+}
+
+fn the_list_of_keys_shows_their_state_and_no_secret(binary: &Binary) {
+    let home = Home::new(binary, "");
+    home.run("invite guest --channel family --read --until 2999-01-31");
+    home.run("invite lost --channel family");
+    home.start("revoke lost").wait().assert_code(3);
+    let file = home.folder.path().join("mles/keys");
+    let content =
+        fs::read_to_string(&file).unwrap() + "old secret-0123456789abcdef read a 2020-02-29\n";
+    fs::write(file, &content).unwrap();
+
+    let states = home
+        .keys()
+        .into_iter()
+        .map(|key| json!([key["who"], key["state"], key["expires"]]));
+    let expected = json!([
+        ["alice", "valid", null],
+        ["guest", "valid", "2999-01-31"],
+        ["lost", "revoked", null],
+        ["old", "expired", "2020-02-29"]
+    ]);
+    assert_eq!(Value::from_iter(states), expected);
+
+    let shown = [home.run("keys").stdout, home.run("keys --json").stdout]
+        .concat()
+        .concat();
+    assert!(
+        shown.contains("expires 2999-01-31") && shown.contains("read+write+moderate"),
+        "{shown}"
+    );
+    for line in content.lines().filter(|line| !line.starts_with('#')) {
+        let key = line.split_whitespace().nth(1);
+        assert!(key.is_none_or(|key| !shown.contains(key)), "{shown}");
+    }
+}
+
+fn every_command_finds_the_server_by_its_settings(binary: &Binary) {
+    let home = Home::new(
+        binary,
+        "control = 'HOME/other.sock'\nhistory-file = 'h.db'\nbackup = 'HOME/backups'",
+    );
+    let mut server = home.serve();
+    for line in [
+        "who",
+        "erase --channel a --yes",
+        "history",
+        "backup",
+        "restart",
+    ] {
+        home.run(line);
+    }
+
+    let config = format!("{}/mles/mles.toml", home.folder.path().display());
+    Tool::start(binary, &["who", "--config", &config], &[])
+        .wait()
+        .assert_code(0);
+    Tool::start(binary, &["who"], &[("MLES_CONFIG", &config)])
+        .wait()
+        .assert_code(0);
+
+    // A command for a stopped server must not reach another one.
+    server.signal(Signal::TERM);
+    server.wait().assert_code(0);
+    let _other = Launch::new(binary).home(&home.folder).start();
+    home.start(&format!("kick alice --config {config}"))
+        .wait()
+        .assert_code(1);
+}
+
+fn the_check_covers_the_file_of_the_setup(binary: &Binary) {
+    let home = Home::new(binary, "");
+    home.run("--check-config");
+    home.folder.file("mles/mles.toml", "backups = '/mnt'");
+    home.start("--check-config").wait().assert_error("backups");
+}

@@ -9,7 +9,7 @@ A comment on the line before an `sh` block changes how the block runs:
 
     <!-- test: server -->         stop the previous server as Ctrl-C does, and leave this one running
     <!-- test: public -->         stop the server, because this block gives it a public address
-    <!-- test: check-config -->   append --check-config, because the server would order a certificate
+    <!-- test: check-config -->   only check the settings of `mles serve`, which would order a certificate
     <!-- test: skip -->           do not run the block, because it would change this machine
 """
 
@@ -88,7 +88,9 @@ class Reader:
         if step.mode == "server":
             output = self.start_server(step.script)
         elif step.mode == "check-config":
-            output = self.run(f"{step.script} --check-config --listen 127.0.0.1:0")
+            if step.script != "mles serve":
+                raise TutorialError("a block with check-config must contain only mles serve")
+            output = self.run("mles --check-config --listen 127.0.0.1:0")
         elif step.mode == "public":
             self.stop_server()
             # From here on, invitations must contain the public address.

@@ -146,9 +146,10 @@ class Keys(FamilyServer):
 
 class Alerts(FamilyServer):
     def test_a_failed_cron_job_reaches_the_phone(self) -> None:
-        [invitations] = blocks("alerts.md", "Get alerts from cron on your phone")
+        [invitation] = blocks("alerts.md", "Get alerts from cron on your phone")
         crontab, patient_command = blocks("alerts.md", "cron")
-        (cron_link, cron_key), (phone_link, _) = map(invite, invitations.splitlines())
+        cron_link, cron_key = invite(invitation)
+        phone_link, _ = invite("sudo mles invite phone --channel backups --read")
         shell("ln -sf /bin/false /usr/local/bin/backup")
         with mles.connect(phone_link) as phone:
             for command in crontab.split(maxsplit=5)[5], patient_command:

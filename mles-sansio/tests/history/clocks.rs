@@ -1,5 +1,7 @@
 //! Wrong clocks (spec: V8).
 
+use std::time::Duration;
+
 use mles_sansio::access::Rights;
 use mles_sansio::history::{Deletion, IdRange, Input, TrustedTime};
 use mles_sansio::{DateCorrection, Output};
@@ -223,7 +225,7 @@ fn a_doubtful_date_reveals_no_message_to_a_later_key() {
     assert_eq!(readable(&server), 0);
     server.post("m1");
     assert_eq!(readable(&server), 1);
-    server.world.advance(2 * DAY);
+    server.world.advance(Duration::from_micros(2 * DAY));
     server.post("m2");
     assert_eq!(readable(&server), 2);
 }

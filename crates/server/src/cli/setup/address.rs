@@ -158,8 +158,13 @@ pub(super) fn add(
             if names
                 .iter()
                 .any(|name| name.eq_ignore_ascii_case(&target.host)) => {}
-        Some(key) if names.len() == 1 && (key == "domains") == target.is_public() => {
-            retire(draft, key)?;
+        Some(former) if names.len() == 1 => {
+            retire(draft, former)?;
+            let key = if target.is_public() {
+                "domains"
+            } else {
+                "tls-self-signed"
+            };
             draft.add(key, &target.host, "The address in the certificate.");
         }
         Some(key) => return Err(conflict(key)),

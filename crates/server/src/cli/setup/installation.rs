@@ -45,6 +45,10 @@ impl Launcher {
                 "warning: this server has no archive, so it forgets older messages",
             ),
             (
+                settings.problem_channel.is_some(),
+                "To hear of the server's problems, open their channel on your page, and turn on notifications.",
+            ),
+            (
                 cfg!(feature = "history") && settings.inventory.path("backup").is_none(),
                 "For a daily backup, add the setting backup = \"DIR\".",
             ),

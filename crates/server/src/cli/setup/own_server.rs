@@ -26,10 +26,7 @@ pub(super) fn move_steps(
     let (config, backup) = (quoted(&config), quoted(&home.join("mles-backup")));
     let new_address = domain.map(|domain| {
         let domain = shell_word(domain);
-        [
-            format!("    sudo mles setup {domain} --change-address"),
-            "    sudo mles restart".to_owned(),
-        ]
+        format!("    sudo mles setup {domain} --change-address")
     });
 
     let mut lines = vec![
@@ -38,7 +35,8 @@ pub(super) fn move_steps(
         format!("    mles backup {backup} --config {config}"),
         format!("    sudo mles restore {backup}"),
     ];
-    lines.extend(new_address.into_iter().flatten());
+    lines.extend(new_address);
+    lines.push("    sudo systemctl restart mles".to_owned());
     lines.push(format!(
         "For a second, empty server, repeat your command with --config {SERVICE_CONFIG}."
     ));

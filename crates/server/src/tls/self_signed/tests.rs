@@ -1,5 +1,6 @@
 //! Creating, keeping, renewing and replacing the self-signed certificate.
 
+use std::ffi::OsString;
 use std::fs;
 
 use mles_common::tls::fingerprint;

@@ -12,6 +12,7 @@ import { showHeader, showStatus } from './header.js';
 import { followKeys, tidyLeftChannels } from './keys.js';
 import { isPrivateLink, repairLink } from './mles.js';
 import { countText } from './model/channel-list.js';
+import { hasReadings } from './model/has-readings.js';
 import { storedMark } from './model/reading.js';
 import { closeNotifications, isAway } from './notifications.js';
 import { PAIRING_ITEM, loadPairing } from './person.js';
@@ -34,6 +35,7 @@ let current = null; // the channel beside or behind the list; null while the for
 let visible = null; // the same, unless the list covers it
 let isListOpen = false;
 let isAwaitingChannels = false; // the browser has just been paired, and the first channel that joins replaces the form
+let chart = null; // its module, once a channel of readings was shown
 let missed = 0; // messages of the visible channel since the window had the focus
 
 if (fragmentIn(location) === EXPOSED) history.replaceState(null, '', location.pathname + EXPOSED);
@@ -56,6 +58,14 @@ function refresh() {
   showList(visible);
   showTitle();
   if (current !== null) showHeader(current);
+  refreshChart();
+}
+
+function refreshChart() {
+  if (chart !== null) return chart?.showChart(visible);
+  if (visible === null || !hasReadings(visible.model.conversation)) return;
+  chart = undefined; // the messages stay if the module cannot be loaded
+  import('./chart/chart-view.js').then((loaded) => (chart = loaded).showChart(visible), () => {});
 }
 
 /** Shows a channel, or the form for null. */
@@ -76,6 +86,7 @@ function show(channel, opensList = false) {
     missed = 0;
     showRecorder(visible);
     edit(visible);
+    refreshChart();
     showConversation(visible);
     seen();
   }

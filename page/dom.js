@@ -113,6 +113,7 @@ export function showStrings() {
 // blank     the user wants the form for open channels; the Channel is null
 // readElsewhere   the user has read all of it on another device
 // react     the user chooses a reaction to a Message
+// messages  the user wants its messages, and not its chart
 // unpair    this device stops sharing its channels; the Channel is null
 
 const listeners = {};

@@ -2,6 +2,7 @@
 //
 // Files: what the page reads in images and films, how it prepares them for sending, and the strip of those that are about to be sent.
 
+import { readCaptioned, writeCaptioned } from './alerts.js';
 import { imageType, readFile, readImage, writeFile, writeImage } from './chat.js';
 import { button, element, emit, icon, label, make } from './dom.js';
 import { HEAD_BYTES, isAnimated, kindOf } from './file-kind.js';
@@ -16,6 +17,7 @@ const UNCHANGED_MAX = 1024 * 1024; // bytes of a PNG or WebP that is sent unchan
 const SCALED_MAX = 128_000_000; // pixels of an own image that is scaled down: a phone's panorama has 64 million
 export const PIXELS_MAX = 50_000_000; // of an image of others that is decoded
 const FILES_MAX = 20; // in one go
+const CAPTION_MAX = 1000; // characters
 const TRAILER_MAX = 1024; // bytes kept free for what follows a file in its frame
 
 const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -211,7 +213,7 @@ export class Attachments {
   #list = make('ul', { id: 'attached', hidden: true });
   #progress = element('span');
   #preparing = make('p', { id: 'preparing', hidden: true }, this.#progress, ' ', button('link', () => this.#cancel(), t('cancel')));
-  #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url, note }
+  #files = new Map(); // entry -> { file: its bytes, fileName: undefined for an image, url, note, field: for a caption }
   #cancels = 0;
   #isKept;
 
@@ -253,14 +255,19 @@ export class Attachments {
 
   /** Adds the file of a frame that was not sent. */
   addFrame(frame) {
-    this.#add(readFile(frame) ?? readImage(frame));
+    const captioned = readCaptioned(frame);
+    this.#add(captioned === null ? readFile(frame) ?? readImage(frame) : { file: captioned.file, caption: captioned.caption.text });
   }
 
   /** Empties the strip. Returns a frame from this sender for each file. */
   empty(sender = '') {
     const files = [...this.#files];
     for (const [entry] of files) this.#remove(entry);
-    return files.map(([, { file, fileName }]) => (fileName === undefined ? writeImage(sender, file) : writeFile(sender, fileName, file)));
+    return files.map(([, { file, fileName, field }]) => {
+      const text = field?.value.trim();
+      if (text) return writeCaptioned(sender, '', file, { text });
+      return fileName === undefined ? writeImage(sender, file) : writeFile(sender, fileName, file);
+    });
   }
 
   async #prepare(files, most, refuse, isCancelled) {
@@ -294,7 +301,7 @@ export class Attachments {
     emit('write', null);
   }
 
-  #add({ file, fileName, note, warning }) {
+  #add({ file, fileName, note, warning, caption = '' }) {
     const url = fileName === undefined ? URL.createObjectURL(new Blob([file])) : '';
     const remove = button('round plain', () => {
       this.#remove(entry);
@@ -305,8 +312,11 @@ export class Attachments {
     if (note !== undefined) words.append(element('small', '', note));
     if (warning !== undefined) words.append(element('small', 'warning', warning));
     if (!this.#isKept(file.length)) words.append(element('small', 'hint', t('fileNotKept')));
+    const field = url === '' ? undefined : make('input', { value: caption, placeholder: t('caption'), maxLength: CAPTION_MAX, dir: 'auto', autocomplete: 'off', enterKeyHint: 'send' });
+    field?.setAttribute('aria-label', t('caption'));
+    words.prepend(field ?? '');
     const entry = element('li', 'file', picture, words, label(remove, t('remove')));
-    this.#files.set(entry, { file, fileName, url, note });
+    this.#files.set(entry, { file, fileName, url, note, field });
     this.#list.append(entry);
     this.#list.hidden = false;
     if (warning !== undefined) entry.scrollIntoView({ block: 'nearest' });

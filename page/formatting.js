@@ -32,16 +32,18 @@ const PHONE_NUMBER = /\+[1-9](?:[ \u00a0/-]?(?:\d|\(\d{1,4}\))){6,15}/;
 const LABELLED_LINK =
   /!?\[(?<label>(?:[^[\]\n]|\[[^[\]\n]{0,40}\]){1,200})\]\((?<address>https?:\/\/(?:[^\s()]|\([^\s()]{0,100}\)){1,2000})\)/;
 
-/** A line of a crontab, such as `* * * * *`, is no item of a list. A hyphen can be a minus. */
-const BULLET = /^(?<indent> {0,8})\* (?=\S)(?![-*][ /])/;
+/**
+ * A comment, a setting or a line of a crontab. Its asterisks, underscores and backticks carry
+ * meaning, so they stay.
+ */
+const VERBATIM_LINE =
+  /^[ \t]*(?:#|[\w.-]{1,64} ?=|@(?:reboot|hourly|daily|weekly|monthly|yearly) |(?:[\d*][\d*,/-]{0,99}[ \t]{1,16}){3}[\w*]).*/gm;
 
 /** Everything whose inside is not formatted, and the markers of bold and italic text. */
 const TOKEN = new RegExp(
   [
     '```\\n?(?<block>[^]+?)\\n?```\\n?',
     '`(?<code>[^`\\n]+)`',
-    '^#{1,6} (?<heading>[^\\s#][^\\n]{0,199})(?=\\n\\s*\\S)', // a heading needs a text below it
-    BULLET.source,
     LABELLED_LINK.source,
     `(?<web>${WEB_ADDRESS.source})`,
     `(?<mail>${MAIL_ADDRESS.source})`,
@@ -121,16 +123,14 @@ function spanOf({ groups = {}, index, input }) {
 }
 
 /**
- * Reads a heading, the bullet of a list, or a link. A label can claim anything, so it stays a text,
- * and the link is the host as the browser reads it.
+ * Reads a link in Markdown. A label can claim anything, so it stays a text, and the link is the
+ * host as the browser reads it.
  *
  * @param {RegExpExecArray} match A match of `TOKEN`.
  * @returns {(Span | string)[] | null}
  */
 function markdownOf({ groups = {} }) {
-  const { heading, indent, label, address } = groups;
-  if (heading !== undefined) return [{ type: 'bold', children: parseFormatting(heading) }];
-  if (indent !== undefined) return [`${indent}• `];
+  const { label, address } = groups;
   if (address === undefined) return null;
   try {
     const { href, host } = new URL(address);
@@ -150,6 +150,19 @@ function isTable(text) {
   const aligned = lines.filter((line) => /\S(?: {3,}|\t+)\S/.test(line)).length;
   if (aligned < 2 || aligned * 2 <= lines.length) return false;
   return !text.includes('`') && !WEB_ADDRESS.test(text);
+}
+
+/**
+ * @param {string} text
+ * @returns {(index: number) => boolean} Whether a place is in a verbatim line. The places must rise.
+ */
+function verbatimTest(text) {
+  const lines = text.matchAll(VERBATIM_LINE);
+  let line = lines.next().value;
+  return (index) => {
+    while (line !== undefined && line.index + line[0].length <= index) line = lines.next().value;
+    return line !== undefined && line.index <= index;
+  };
 }
 
 /**
@@ -195,8 +208,14 @@ export function parseFormatting(message) {
     }
   }
 
-  const tokens = new RegExp(TOKEN);
+  const [tokens, isVerbatim] = [new RegExp(TOKEN), verbatimTest(text)];
   for (let match; spans < SPANS_MAX && (match = tokens.exec(text)) !== null;) {
+    const { marker, code, address } = match.groups ?? {};
+    if ((marker ?? code ?? address) !== undefined && isVerbatim(match.index)) {
+      tokens.lastIndex = match.index + 1;
+      continue;
+    }
+
     const span = spanOf(match);
     const markdown = markdownOf(match);
     if (markdown !== null) {
@@ -207,7 +226,7 @@ export function parseFormatting(message) {
       if (span.type === 'codeBlock') open.clear();
       add(match.index, tokens.lastIndex, span);
       spans += 1;
-    } else if (match.groups?.marker !== undefined) {
+    } else if (marker !== undefined) {
       addMarker(match[0], match.index);
     } else if (match[0] === '\n') {
       open.clear();

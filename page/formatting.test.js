@@ -39,6 +39,11 @@ test('ordinary uses of the markers stay unchanged', () => {
     'rm *.log *.tmp build/*',
     'ls /srv/*/logs/*',
     '*/5 * * * * backup',
+    '* 3 * * * tar cf `date +%F`.tar *old* _tmp_',
+    '@daily rm /tmp/*a* `cat list`',
+    'Port 22\n# PermitRootLogin yes\nUsePAM yes',
+    'PATTERN=*draft*\nexclude = _build_',
+    '* soft nofile 1024',
     '- 5 degrees',
     '# of errors: 5',
     '# of errors: 5\n',
@@ -126,9 +131,9 @@ test('repetitive text does not take quadratic time', () => {
   }
 });
 
-test('headings, lists and links of Markdown are readable, and a link shows its host', () => {
+test('links of Markdown are readable, and show their host', () => {
   expectAll([
-    ['## New `x`\n- **a** 1\n  * b', 'bold<New code<x>>\n- bold<a> 1\n  • b'],
+    ['## New\n- **a** 1\n  * b', '## New\n- bold<a> 1\n  * b'],
     ['[[1] log](https://a.example/x_(y)).', '[1] log (link<a.example|https://a.example/x_(y)>).'],
     [
       '[www.bank.example](https://bank.example@b.example)',

@@ -6,7 +6,7 @@ import { HERE, secrets } from './address.js';
 import { channels, save } from './channel.js';
 import { confirmStep } from './confirm.js';
 import { $, arrows, element, emit, face, label, nameElement, on, setText } from './dom.js';
-import { bellOf, offersBell, setBell } from './notifications.js';
+import { bellOf, offersBell, outlookOf, setBell, usualBell } from './notifications.js';
 import { addressWithoutCopy } from './offline.js';
 import { server } from './server.js';
 import { t } from './strings.js';
@@ -39,12 +39,16 @@ export function showHeader(shown) {
   setText($('title'), shortName(channel.title));
   $('lock').hidden = channel.private === null;
   setText($('unreadable'), channel.warning ?? '');
-  for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null ? 'copyLink' : 'invite'));
+  for (const id of ['link', 'empty-link']) setText($(id).lastChild, t(channel.private === null && !(server.hasKeys && channel.needsKey && client.moderate) ? 'copyLink' : 'invite'));
   const more = names.length > MEMBERS_SHOWN ? ` ${t('andMore', names.length - MEMBERS_SHOWN)}` : '';
   const lately = names.length === 0 ? '' : ` · ${t('activeLately', names.slice(0, MEMBERS_SHOWN).map(isolated).join(', ') + more)}`;
   setText($('members'), t('nameAndYou', isolated(client.name)) + lately);
   $('bell').dataset.choice = bellOf(channel);
   label($('bell'), `${t('notifyMe')}: ${t(BELL_TEXTS[bellOf(channel)])}`);
+  const outlook = outlookOf(channel);
+  $('bell').classList.toggle('limited', bellOf(channel) !== 'off' && outlook[0] !== 'bellClosed');
+  setText($('bell-outlook'), outlook.map((code) => t(code)).join(' '));
+  $('bell-advice').hidden = outlook[0] !== 'bellClosed' || matchMedia('(display-mode: standalone)').matches;
   const hasNews = channels.unread(channel).count > 0;
   $('back').classList.toggle('news', hasNews);
   label($('back'), t(hasNews ? 'channelsWithNews' : 'channels'));
@@ -58,7 +62,7 @@ export function showStatus(isSwitch) {
   document.body.dataset.rights = channel.lacksSecret ? 'read' : client.rights;
   document.body.dataset.moderate = client.moderate;
   if (isSwitch) {
-    $('offer').hidden = true;
+    showOffer(usualBell(channel) && 'offerUsual');
     closeMenu(); // its message is of the other channel
     $('bell-menu').close();
   }
@@ -86,6 +90,12 @@ export function showStatus(isSwitch) {
   else $('log').removeAttribute('aria-busy');
 }
 
+/** `code`: that of the question, or undefined for none. */
+function showOffer(code) {
+  $('offer').hidden = code === undefined;
+  if (code !== undefined) setText($('offer').querySelector('b').lastChild, t(code));
+}
+
 function showPeople() {
   const item = (name, note) => element('li', '', face('avatar', name), nameElement(name), element('small', '', note));
   const list = others();
@@ -102,7 +112,7 @@ function showBellMenu() {
   $('bell-mentions').hidden = channel.private !== null;
   for (const choice of Object.keys(BELL_TEXTS)) $(`bell-${choice}`).setAttribute('aria-pressed', String(choice === bellOf(channel)));
   $('bell-quiet').setAttribute('aria-pressed', String(channel.isQuiet));
-  $('bell-advice').hidden = matchMedia('(display-mode: standalone)').matches;
+  showHeader(channel);
   $('bell-menu').showModal();
   $(`bell-${bellOf(channel)}`).focus();
 }
@@ -110,7 +120,9 @@ function showBellMenu() {
 function copyLink() {
   if (channel.private !== null) return secrets.page.invite(channel);
   const isClosed = (server.hasKeys || channel.invitation !== null) && channel.needsKey;
-  copyText(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
+  const copy = () => copyText(HERE.href + hashOf(channel.name), t(isClosed ? 'linkClosed' : 'linkOpen'));
+  if (!isClosed || !channel.client.moderate) return copy();
+  import('./views/invitation-view.js').then((view) => view.showInvitation(channel.name, copy), copy);
 }
 
 on('image', (_, { src, alt, sender, type, at }) => {
@@ -128,12 +140,13 @@ for (const dialog of document.querySelectorAll('dialog')) {
 }
 for (const id of ['link', 'empty-link']) $(id).addEventListener('click', copyLink);
 on('sent', (to) => {
-  if (to === channel && to.client.rights !== 'write' && offersBell()) $('offer').hidden = false;
+  if (to === channel && to.client.rights !== 'write' && offersBell()) showOffer('offer');
 });
 for (const id of ['offer-yes', 'offer-no']) {
   $(id).addEventListener('click', () => {
     $('offer').hidden = true;
-    if (id === 'offer-yes') setBell(channel, 'all');
+    const usual = usualBell(channel);
+    if (id === 'offer-yes' || usual !== undefined) setBell(channel, id === 'offer-yes' ? usual ?? 'all' : 'off');
     emit('write', channel);
   });
 }

@@ -36,6 +36,22 @@ export const isAway = () => document.hidden || !document.hasFocus();
 /** Whether the server notifies of this channel when the page has left it. */
 const isPushed = ({ client }) => push.works && client.push?.for === 'all' && client.fitsPush;
 
+/** The codes of the texts that say what will happen, and why. */
+export function outlookOf(channel) {
+  if (globalThis.Notification === undefined) return [navigator.standalone === false ? 'bellInstall' : 'bellImpossible']; // iOS
+  if (Notification.permission === 'denied') return ['bellNever', 'bellBlocked'];
+  if (!rings(channel)) return ['bellNever'];
+  if (!push.works) return ['bellOpen', push.obstacle];
+  return [channel.client.fitsPush ? 'bellClosed' : 'bellTooLong'];
+}
+
+/** What the device's other channels mostly have, if a key has added this channel and the user has not chosen yet. */
+export function usualBell(channel) {
+  const ringing = channel.isGranted && channel.bell === undefined ? [...channels.values()].filter(rings) : [];
+  if (ringing.length === 0 || channel.client.rights === 'write') return undefined;
+  return ringing.filter(({ onlyMentions }) => onlyMentions).length * 2 > ringing.length ? 'mentions' : 'all';
+}
+
 /** Whether to offer notifications now. It is true once. */
 export const offersBell = () => globalThis.Notification?.permission === 'default' && load('localStorage', ASKED) === null
   && store('localStorage', ASKED, true);
@@ -140,6 +156,7 @@ async function check() {
   const worked = push.works;
   if (worked && !wanted.some(rings)) push.setUsable(false); // the user has withdrawn the permission
   await renewSubscription();
+  if (worked !== push.works) emit('change', wanted[0]);
   if (!worked || push.works) return;
   const ringing = wanted.find(rings);
   toast(t(ringing === undefined ? 'bellBlocked' : 'bellLost'));
@@ -209,7 +226,7 @@ async function switchOn(channel) {
 export async function setBell(channel, choice) {
   if (channel.state.status === 'elsewhere') channel.connect(true); // only the window with the connection stores the choice
   channel.onlyMentions = choice === 'mentions';
-  if (choice === 'off') channel.bell &&= false;
+  if (choice === 'off' && (channel.bell || channel.isGranted)) channel.bell = false;
   toast(t(choice === 'off' ? 'bellOff' : await switchOn(channel)));
   tellServer();
   save();

@@ -6,7 +6,7 @@ const VERSION = 'Mles-Page';
 
 /** Files that the page does not need offline. The browser stores the workers itself. */
 const NOT_NEEDED =
-  /^(?:manifest\.json|icon-\d+\.png|(?:emoji(?:\/\w+)?|feed)\.js|(?:offline-)?worker\.js)$/;
+  /^(?:manifest\.json|icon-\d+\.png|(?:emoji(?:\/\w+)?|feed)\.js|(?:offline-)?worker\.js|chart\/.*)$/;
 
 /** @type {string[]} */
 let languagesInUse = [];

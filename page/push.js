@@ -28,6 +28,9 @@ export class Push {
   /** { endpoint, p256dh, auth }, or null. It is stored, so that the first join need not wait for update(). */
   subscription;
 
+  /** Why the last check has failed, as the code of a text. */
+  obstacle = 'pushUnreachable';
+
   #isUnusable; // the last check has found that the server cannot notify the subscription
   #folder;
   #item;
@@ -70,9 +73,15 @@ export class Push {
   update() {
     this.#next ??= this.#enqueue(async () => {
       this.#next = null;
-      const { pushManager } = await registerWorker();
+      const { pushManager } = await registerWorker().catch((error) => {
+        const isUntrusted = error.name === 'SecurityError' || !globalThis.isSecureContext;
+        this.obstacle = isUntrusted ? 'pushUntrusted' : navigator.serviceWorker ? 'pushUnreachable' : 'pushUnsupported';
+        throw error;
+      });
+      this.obstacle = pushManager === undefined ? 'pushUnsupported' : 'pushUnreachable';
       if (pushManager === undefined) return this.#keep(null);
       const { key, services } = await this.#askServer();
+      this.obstacle = key === null ? 'pushNotOffered' : 'pushRefused';
       if (key === null) return this.setUsable(false);
       let subscription = await pushManager.getSubscription();
       if (subscription === null || String(new Uint8Array(subscription.options.applicationServerKey)) !== String(key)) {
@@ -81,6 +90,7 @@ export class Push {
         subscription = await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
       }
       const { endpoint, keys: { p256dh, auth } } = subscription.toJSON();
+      this.obstacle = 'pushUnlisted';
       this.setUsable(isListed(endpoint, services));
       this.#keep({ endpoint, p256dh, auth });
     });

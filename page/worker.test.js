@@ -149,9 +149,24 @@ test('a notification shows no terminal codes', async () => {
 
 test('a cleared alarm keeps its title, and shows no sequence ID', async () => {
   const [replaces, id] = ['4f1c09ab77e2.8', '4f1c09ab77e2.9'];
-  const old = { tag: `${replaces}\ngarden`, data: 'garden', title: 'garden: Smoke', body: 'hub: Cellar' };
-  const told = { channel: 'garden', uid: 'hub', text: 'Cleared: 9f3a', priority: 'min', id, replaces };
-  const shown = (done) => async ({ tag } = {}) => (tag ? [] : [{ ...old, close: () => done.push('closed') }]);
+  const old = {
+    tag: `${replaces}\ngarden`,
+    data: 'garden',
+    title: 'garden: Smoke',
+    body: 'hub: Cellar',
+  };
+  const told = {
+    channel: 'garden',
+    uid: 'hub',
+    text: 'Cleared: 9f3a',
+    priority: 'min',
+    id,
+    replaces,
+  };
+  const shown =
+    (done) =>
+    async ({ tag } = {}) =>
+      tag ? [] : [{ ...old, close: () => done.push('closed') }];
   const done = await tell('push', { data: { json: () => told } }, [], shown);
   assert.deepEqual(done.slice(0, 3), ['closed', 'garden: Smoke', 'hub: Cleared']);
 });

@@ -100,6 +100,11 @@ export default {
   linkOpen: 'Link kopiert. Wer ihn öffnet, kann beitreten.',
   linkClosed:
     'Link kopiert, ohne deinen Schlüssel. Andere brauchen eine eigene Einladung vom Betreiber des Servers.',
+  inviteCommand:
+    'Jede Person braucht einen eigenen Link. Dieser Befehl gibt auf dem Server einen aus:',
+  inviteAdvice:
+    'Ersetze „friend“ durch eine Bezeichnung für die Person. Läuft der Server als Dienst, beginne mit sudo.',
+  copyCommand: 'Befehl kopieren',
   copyRefused: 'Der Browser lässt diese Seite nicht kopieren.',
 
   // Questions before a step that cannot be undone
@@ -141,10 +146,31 @@ export default {
   notNow: 'Nicht jetzt',
   aMessage: 'Neue Nachricht',
   aDeletion: 'Nachricht gelöscht',
+  bellNever: 'Du wirst über diesen Kanal nicht benachrichtigt.',
+  pushUntrusted: 'Für mehr braucht der Server ein Zertifikat, dem dieser Browser vertraut.',
+  pushUnsupported: 'Dieser Browser oder dieses Fenster kann keine Push-Nachrichten empfangen.',
+  pushNotOffered: 'Der Server sendet keine Push-Nachrichten.',
+  pushRefused: 'Der Browser konnte sich nicht bei seinem Push-Dienst anmelden.',
+  pushUnlisted: 'Der Server nutzt den Push-Dienst dieses Browsers nicht.',
+  pushUnreachable: 'Der Server hat noch nicht geantwortet.',
+  offerUsual: 'Hier benachrichtigen, wie in deinen anderen Kanälen?',
   bellOff: 'Keine Benachrichtigungen mehr aus diesem Kanal.',
   bellBlocked:
     'Der Browser blockiert Benachrichtigungen dieser Seite. Du kannst sie in seinen Einstellungen erlauben.',
   bellImpossible: 'Dieser Browser kann dich hier nicht benachrichtigen.',
+
+  // Charts
+  chart: 'Diagramm',
+  chartHour: 'Stunde',
+  chartDay: 'Tag',
+  chartWeek: 'Woche',
+  messages: 'Nachrichten',
+  chartValue: 'Messwert',
+  chartEmpty: 'Keine Messwerte in diesem Zeitraum',
+  chartLeftOut: 'Nachrichten ohne eindeutigen Messwert sind ausgelassen: {0}.',
+  chartCut: 'Ein Diagramm zeigt höchstens {0} Nachrichten, daher beginnt dieses am {1}.',
+  chartMoreFields: 'Nur {0} von {1} Feldern werden gezeigt.',
+  chartFailed: 'Ältere Messwerte konnten nicht geladen werden.',
 
   // The conversation
   conversation: 'Unterhaltung',
@@ -227,6 +253,9 @@ export default {
   copied: 'Kopiert.',
   correct: 'Bearbeiten',
   cleared: 'erledigt',
+  resolved: 'behoben',
+  updated: 'aktualisiert',
+  caption: 'Bildtext (optional)',
   corrected: 'bearbeitet',
   delete: 'Löschen',
   deleted: 'Gelöscht',

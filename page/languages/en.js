@@ -97,6 +97,10 @@ export default {
   linkOpen: 'Link copied. Anyone who opens it can join.',
   linkClosed:
     'Link copied, without your key. Others need an invitation of their own from the server’s operator.',
+  inviteCommand: 'Each person needs a link of their own. This command prints one on the server:',
+  inviteAdvice:
+    'Replace “friend” with a label for the person. If the server is a service, start with sudo.',
+  copyCommand: 'Copy command',
   copyRefused: 'The browser does not let this page copy.',
 
   // Questions before a step that cannot be undone
@@ -138,10 +142,31 @@ export default {
   notNow: 'Not now',
   aMessage: 'New message',
   aDeletion: 'Message deleted',
+  bellNever: 'You will not be notified of this channel.',
+  pushUntrusted: 'For more, the server needs a certificate that this browser trusts.',
+  pushUnsupported: 'This browser or window cannot receive push messages.',
+  pushNotOffered: 'The server sends no push messages.',
+  pushRefused: 'The browser could not register with its push service.',
+  pushUnlisted: 'The server does not use this browser’s push service.',
+  pushUnreachable: 'The server has not answered yet.',
+  offerUsual: 'Get notifications here, as in your other channels?',
   bellOff: 'No more notifications from this channel.',
   bellBlocked:
     'The browser blocks notifications from this page. You can allow them in its settings for this site.',
   bellImpossible: 'This browser cannot notify you of messages here.',
+
+  // Charts
+  chart: 'Chart',
+  chartHour: 'Hour',
+  chartDay: 'Day',
+  chartWeek: 'Week',
+  messages: 'Messages',
+  chartValue: 'Reading',
+  chartEmpty: 'No readings in this period',
+  chartLeftOut: 'Messages that are not clear readings are left out: {0}.',
+  chartCut: 'A chart shows at most {0} messages, so this one starts at {1}.',
+  chartMoreFields: 'Only {0} of {1} fields are shown.',
+  chartFailed: 'Older readings could not be loaded.',
 
   // The conversation
   conversation: 'Conversation',
@@ -222,6 +247,9 @@ export default {
   copied: 'Copied.',
   correct: 'Edit',
   cleared: 'cleared',
+  resolved: 'resolved',
+  updated: 'updated',
+  caption: 'Caption (optional)',
   corrected: 'edited',
   delete: 'Delete',
   deleted: 'Deleted',

@@ -98,6 +98,10 @@ export default {
   linkOpen: 'Enlace copiado. Cualquiera que lo abra puede unirse.',
   linkClosed:
     'Enlace copiado, sin tu clave. Los demás necesitan su propia invitación del administrador del servidor.',
+  inviteCommand: 'Cada persona necesita su propio enlace. Este comando muestra uno en el servidor:',
+  inviteAdvice:
+    'Sustituye «friend» por una etiqueta para la persona. Si el servidor es un servicio, empieza con sudo.',
+  copyCommand: 'Copiar comando',
   copyRefused: 'El navegador no permite que esta página copie.',
 
   // Questions before a step that cannot be undone
@@ -139,10 +143,31 @@ export default {
   notNow: 'Ahora no',
   aMessage: 'Mensaje nuevo',
   aDeletion: 'Mensaje eliminado',
+  bellNever: 'No recibirás notificaciones de este canal.',
+  pushUntrusted: 'Para más, el servidor necesita un certificado en el que confíe este navegador.',
+  pushUnsupported: 'Este navegador o esta ventana no puede recibir mensajes push.',
+  pushNotOffered: 'El servidor no envía mensajes push.',
+  pushRefused: 'El navegador no ha podido registrarse en su servicio push.',
+  pushUnlisted: 'El servidor no usa el servicio push de este navegador.',
+  pushUnreachable: 'El servidor aún no ha respondido.',
+  offerUsual: '¿Recibir notificaciones aquí, como en tus otros canales?',
   bellOff: 'No recibirás más notificaciones de este canal.',
   bellBlocked:
     'El navegador bloquea las notificaciones de esta página. Puedes permitirlas en sus ajustes para este sitio.',
   bellImpossible: 'Este navegador no puede avisarte de los mensajes aquí.',
+
+  // Charts
+  chart: 'Gráfica',
+  chartHour: 'Hora',
+  chartDay: 'Día',
+  chartWeek: 'Semana',
+  messages: 'Mensajes',
+  chartValue: 'Lectura',
+  chartEmpty: 'No hay lecturas en este periodo',
+  chartLeftOut: 'Se omiten los mensajes que no son lecturas claras: {0}.',
+  chartCut: 'Una gráfica muestra como máximo {0} mensajes, así que esta empieza el {1}.',
+  chartMoreFields: 'Solo se muestran {0} de {1} campos.',
+  chartFailed: 'No se han podido cargar las lecturas anteriores.',
 
   // The conversation
   conversation: 'Conversación',
@@ -223,6 +248,9 @@ export default {
   copied: 'Copiado.',
   correct: 'Editar',
   cleared: 'descartado',
+  resolved: 'resuelta',
+  updated: 'actualizada',
+  caption: 'Pie de foto (opcional)',
   corrected: 'editado',
   delete: 'Eliminar',
   deleted: 'Eliminado',

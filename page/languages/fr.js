@@ -103,6 +103,11 @@ export default {
   linkOpen: 'Lien copié. Toute personne qui l’ouvre peut rejoindre le canal.',
   linkClosed:
     'Lien copié, sans votre clé. Les autres doivent demander leur propre invitation à l’administrateur du serveur.',
+  inviteCommand:
+    'Chaque personne a besoin de son propre lien. Cette commande en affiche un sur le serveur :',
+  inviteAdvice:
+    'Remplacez « friend » par un libellé pour la personne. Si le serveur est un service, commencez par sudo.',
+  copyCommand: 'Copier la commande',
   copyRefused: 'Le navigateur n’autorise pas cette page à copier.',
 
   // Questions before a step that cannot be undone
@@ -144,10 +149,32 @@ export default {
   notNow: 'Pas maintenant',
   aMessage: 'Nouveau message',
   aDeletion: 'Message supprimé',
+  bellNever: 'Vous ne recevrez pas de notifications de ce canal.',
+  pushUntrusted:
+    'Pour aller plus loin, le serveur a besoin d’un certificat reconnu par ce navigateur.',
+  pushUnsupported: 'Ce navigateur ou cette fenêtre ne peut pas recevoir de messages push.',
+  pushNotOffered: 'Le serveur n’envoie pas de messages push.',
+  pushRefused: 'Le navigateur n’a pas pu s’inscrire auprès de son service push.',
+  pushUnlisted: 'Le serveur n’utilise pas le service push de ce navigateur.',
+  pushUnreachable: 'Le serveur n’a pas encore répondu.',
+  offerUsual: 'Recevoir des notifications ici, comme dans vos autres canaux ?',
   bellOff: 'Vous ne recevrez plus de notifications de ce canal.',
   bellBlocked:
     'Le navigateur bloque les notifications de cette page. Vous pouvez les autoriser dans ses paramètres pour ce site.',
   bellImpossible: 'Ce navigateur ne peut pas vous prévenir des messages ici.',
+
+  // Charts
+  chart: 'Graphique',
+  chartHour: 'Heure',
+  chartDay: 'Jour',
+  chartWeek: 'Semaine',
+  messages: 'Messages',
+  chartValue: 'Mesure',
+  chartEmpty: 'Aucune mesure sur cette période',
+  chartLeftOut: 'Les messages qui ne sont pas des mesures claires sont omis : {0}.',
+  chartCut: 'Un graphique montre au plus {0} messages, donc celui-ci commence le {1}.',
+  chartMoreFields: 'Seuls {0} champs sur {1} sont affichés.',
+  chartFailed: 'Les mesures plus anciennes n’ont pas pu être chargées.',
 
   // The conversation
   conversation: 'Conversation',
@@ -229,6 +256,9 @@ export default {
   copied: 'Copié.',
   correct: 'Modifier',
   cleared: 'acquitté',
+  resolved: 'résolue',
+  updated: 'mise à jour',
+  caption: 'Légende (facultative)',
   corrected: 'modifié',
   delete: 'Supprimer',
   deleted: 'Supprimé',

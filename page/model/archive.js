@@ -17,9 +17,18 @@ import {
  * @typedef {{ entries: Entry[], next: string | null }} Page `next` selects the next older page.
  * @typedef {() => Promise<import('../private.js').Keys>} GetKeys
  * @typedef {{ envelope: import('./entry.js').Envelope, uid: string, size: number }} Stub
+ *
+ * @typedef {object} Text A message without the details of an entry.
+ * @property {string} id
+ * @property {string | undefined} serverId
+ * @property {string | undefined} uid
+ * @property {number} time The server's time in milliseconds.
+ * @property {Payload | null} data
+ * @property {boolean} followsGap
  */
 
 const PAGE_SIZE = 100;
+const TEXT_PAGE_SIZE = 1000;
 const STALL_MS = 60_000;
 /** Pages without a readable message that one call skips. */
 const EMPTY_PAGES_MAX = 20;
@@ -202,6 +211,29 @@ export class Archive {
   }
 
   /**
+   * Returns a large page for a chart, which needs many messages and few details.
+   *
+   * @param {string} position
+   * @returns {Promise<{ texts: Text[], next: string | null }>}
+   */
+  async texts(position) {
+    const { lines, next } = await this.#lines({ before: position, last: String(TEXT_PAGE_SIZE) });
+    const keys = await this.#keys?.();
+    const open = (/** @type {any} */ { base64 }) => base64 && keys?.open(decodeBase64(base64));
+    const opened = keys === undefined ? [] : await Promise.all(lines.map(open));
+
+    const texts = lines.map(({ id, uid, time, payload, gap }, at) => ({
+      id: opened[at]?.id ?? id,
+      serverId: id,
+      uid: opened[at]?.name ?? uid,
+      time: Date.parse(time),
+      data: (keys === undefined ? payload : opened[at]?.data) ?? null,
+      followsGap: gap === true,
+    }));
+    return { texts, next };
+  }
+
+  /**
    * @param {Entry} entry
    * @param {(bytes: number) => void} [progress]
    * @returns {Promise<{ data: Payload, name?: string, clock?: number }>} A private message also has its sender and time.
@@ -250,6 +282,20 @@ export class Archive {
    * @returns {Promise<Page>}
    */
   async #page(query) {
+    const { lines, next } = await this.#lines(query);
+    try {
+      const entries = await Promise.all(lines.map((line) => this.#entryOf(line)));
+      return { entries: entries.flatMap((entry) => entry ?? []), next };
+    } catch {
+      throw new ArchiveError(0);
+    }
+  }
+
+  /**
+   * @param {Record<string, string>} query
+   * @returns {Promise<{ lines: any[], next: string | null }>}
+   */
+  async #lines(query) {
     const stubs = this.canSearch ? INLINE_BYTES_MAX : PRIVATE_INLINE_BYTES_MAX;
     const defaults = { last: String(PAGE_SIZE), stubs: String(stubs) };
     const parameters = new URLSearchParams(Object.entries({ ...defaults, ...query }));
@@ -261,8 +307,7 @@ export class Archive {
         .map((line) => JSON.parse(line));
       const { next } = lines.pop();
       if (next !== null && typeof next !== 'string') throw new TypeError('The page is cut off.');
-      const entries = await Promise.all(lines.map((line) => this.#entryOf(line)));
-      return { entries: entries.flatMap((entry) => entry ?? []), next };
+      return { lines, next };
     } catch {
       throw new ArchiveError(0);
     }

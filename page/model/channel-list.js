@@ -15,7 +15,7 @@ import { isReaction } from './entry.js';
  * @property {{ status: string, text?: string }} state
  * @property {import('./chat-model.js').ChatModel} model
  *
- * @typedef {{ kind: '' | 'waiting' | 'draft' | 'urgent', sender: string | null, text: string }} Preview
+ * @typedef {{ kind: '' | 'waiting' | 'draft' | 'high' | 'urgent', sender: string | null, text: string }} Preview
  */
 
 const PREVIEW_MAX = 100; // characters
@@ -95,8 +95,11 @@ export function previewOf(channel, isShown) {
   if (hasEnded || state.status === 'elsewhere') {
     return { kind: 'waiting', sender: null, text: state.text ?? '' };
   }
-  const { urgent } = channel.model.conversation.reading;
-  if (urgent !== undefined) return { kind: 'urgent', sender: urgent.author, text: startOf(urgent) };
+  const { alarm } = channel.model.conversation.reading;
+  if (alarm !== undefined) {
+    const kind = alarm.alert?.priority === 'urgent' ? 'urgent' : 'high';
+    return { kind, sender: alarm.author, text: startOf(alarm) };
+  }
   if (draft.trim() !== '' && !isShown) {
     return { kind: 'draft', sender: t('draft'), text: draft.slice(0, PREVIEW_MAX) };
   }

@@ -37,6 +37,8 @@ export class Message {
   isEdited = false;
   /** The sender has declared that the alert needs no more attention. */
   isCleared = false;
+  /** The cause of the alert has ended. */
+  isResolved = false;
   /** @type {Entry | undefined} The latest update of an alert. */
   update = undefined;
   /** The operator has bound the sender's name to a key. */
@@ -158,6 +160,8 @@ export class Messages {
   #deletions;
   /** @type {Map<string, Entry[]>} Edits and retractions in their order, by the original's ID. */
   #amendments = new Map();
+  /** @type {WeakMap<Entry[], Entry[]>} */
+  #loud = new WeakMap();
 
   /**
    * @param {import('./timeline.js').Timeline} timeline
@@ -247,11 +251,23 @@ export class Messages {
     if (original !== undefined && !this.#isOnePerson(original.uid, entry.uid)) return undefined;
     const isUpdate = (/** @type {Entry} */ change) =>
       change.role === 'correction' &&
+      this.#timeline.get(change.id) !== undefined &&
       this.#updateOf(change) !== undefined &&
-      this.#isOnePerson(change.uid, entry.uid) &&
-      this.#timeline.get(change.id) !== undefined;
-    const renewal = changes.findLast((change) => this.#renews(change) && isUpdate(change));
+      this.#isOnePerson(change.uid, entry.uid);
+    const loud = this.#loudAmong(changes);
+    const renewal = loud.findLast((change) => this.#renews(change) && isUpdate(change));
     return renewal ?? (original === undefined ? changes.find(isUpdate) : undefined);
+  }
+
+  /**
+   * A job can update one alert thousands of times, and each update asks for its place.
+   *
+   * @param {Entry[]} changes A list of `#amendments`, which is replaced when it changes.
+   */
+  #loudAmong(changes) {
+    const loud = this.#loud.get(changes) ?? changes.filter(({ isQuiet }) => !isQuiet);
+    this.#loud.set(changes, loud);
+    return loud;
   }
 
   /** @param {Entry} entry */
@@ -389,6 +405,7 @@ export class Messages {
     const { alert } = contentOf(whole ?? message.entry, this.member.names);
     message.alert = alert ? withoutSequence(alert) : null;
     message.isCleared = this.#clears(message.update);
+    message.isResolved = this.#updateOf(message.update)?.state === 'resolved';
     if (message.isCleared && message.alert !== null) message.alert.priority = 'min';
   }
 

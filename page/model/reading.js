@@ -102,6 +102,12 @@ export class Reading {
     return this.important.findLast(({ alert }) => alert?.priority === 'urgent');
   }
 
+  /** The latest unread alarm. An urgent one comes first. */
+  get alarm() {
+    const alarms = this.important.filter(({ isAlarm }) => isAlarm);
+    return alarms.findLast(({ alert }) => alert?.priority === 'urgent') ?? alarms.at(-1);
+  }
+
   /** @param {Entry} entry */
   #counts(entry) {
     return this.#messages.isNews(entry) && (!this.isQuiet || this.#messages.isImportant(entry));

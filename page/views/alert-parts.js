@@ -45,13 +45,19 @@ function drawLink(link) {
  * The names of the emoji are loaded on demand. Without a network, a tag stays a word.
  *
  * @param {string} tag
+ * @param {HTMLElement | undefined} title Its emoji stand before its words.
  */
-function drawTag(tag) {
+function drawTag(tag, title) {
   const item = element('li', '', element('bdi', '', tag));
   import('../emoji.js')
     .then(({ findEmoji }) => findEmoji(tag))
     .then((textContent) => {
-      if (textContent) Object.assign(item, { className: 'symbol', title: tag, textContent });
+      if (!textContent) return;
+      const symbol = { className: 'symbol', title: tag, textContent };
+      if (title === undefined) return void Object.assign(item, symbol);
+
+      title.lastChild?.before(make('span', symbol));
+      (item.parentElement?.children.length === 1 ? item.parentElement : item).remove();
     })
     .catch(() => {});
   return item;
@@ -59,14 +65,15 @@ function drawTag(tag) {
 
 /**
  * @param {Message} message
+ * @param {HTMLElement[]} head The result of `drawAlertHead()`.
  * @returns {HTMLElement[]} The link and the tags.
  */
-export function drawAlertFoot({ alert }) {
+export function drawAlertFoot({ alert }, head) {
   if (alert === null) return [];
   const parts = alert.link === null ? [] : [drawLink(alert.link)];
   if (alert.tags.length === 0) return parts;
-  const tags = alert.tags.map(drawTag);
-  const list = element('ul', 'tags', ...tags);
+  const title = alert.title ? head.at(-1) : undefined;
+  const list = element('ul', 'tags', ...alert.tags.map((tag) => drawTag(tag, title)));
   list.setAttribute('aria-label', t('tags'));
   return [...parts, list];
 }

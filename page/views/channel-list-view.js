@@ -45,22 +45,25 @@ function drawRow(channel, isShown) {
     rows.set(channel, row);
   }
   const { title, model } = channel;
-  const { unread, urgent, isQuiet } = model.conversation.reading;
+  const { unread, alarm, isQuiet } = model.conversation.reading;
+  const priority = alarm?.alert?.priority;
   const { kind, sender, text } = previewOf(channel, isShown);
-  const [isRinging, time] = [rings(channel), (urgent ?? latestOf(model))?.entry.time];
+  const [isRinging, time] = [rings(channel), (alarm ?? latestOf(model))?.entry.time];
   const today = new Date().getDate();
-  const states = [isRinging, isShown, isQuiet, urgent !== undefined];
+  const states = [isRinging, isShown, isQuiet, priority];
   if (!row.hasChanged(title, kind, sender, text, time, today, countText(unread), ...states)) {
     return row.item;
   }
   const marks = [
-    urgent ? icon('warning', t('priorityUrgent')) : '',
+    priority === 'urgent' ? icon('warning', t('priorityUrgent')) : '',
+    priority === 'high' ? icon('notice', t('priorityHigh')) : '',
     isQuiet ? icon('moon', t('quietChannel')) : '',
     channel.private ? icon('lock', t('isPrivate')) : '',
     isRinging ? icon('bell', t('notifyMe')) : '',
   ];
   const heading = element('span', 'title', nameElement(title), ...marks);
-  row.link.classList.toggle('alarming', urgent !== undefined);
+  row.link.classList.toggle('alarming', priority === 'urgent');
+  row.link.classList.toggle('raised', priority === 'high');
   row.link.href = channel.hash;
   row.link.setAttribute('aria-current', isShown ? 'page' : 'false');
   row.link.replaceChildren(

@@ -136,7 +136,7 @@ function keepPlace(model) {
 
 /** Draws the rows. The messages that the user is reading stay where they are. */
 function draw() {
-  if (channel === null) return;
+  if (channel === null || root.hidden) return;
   const { model } = channel;
   // The end must not flash up before the page has returned to the user's place.
   if (isMoving && list.messages.length + model.outbox.items.length === 0) return;
@@ -290,6 +290,7 @@ export async function goTo(id, found, standIn) {
   if (channel === null) return;
   const { model } = channel;
   const { timeline } = model.conversation;
+  emit('messages', channel);
   noteScrolling(model); // scrolling from before the click must not cancel this move
   cancelMove();
   if (!timeline.get(id) && !(await awaitEntries(model.history.reach(id, found)))) return;
@@ -334,7 +335,8 @@ export function showConversation(shown) {
   [channel, knownTop] = [shown, 0];
   if (shown === null) return;
   const { model } = shown;
-  model.conversation.isWatched = () => isFollowing() && !isMoving && !document.hidden;
+  model.conversation.isWatched = () =>
+    isFollowing() && !isMoving && !document.hidden && !root.hidden;
   if (model.viewport.place !== null) goToPlace(model, model.viewport.place);
   draw();
 }

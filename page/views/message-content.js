@@ -104,7 +104,8 @@ export class MessageContent {
     this.elements = this.#draw(message);
     if (message.alert === null) return;
     const caption = message.text === null && message.body !== '' ? [drawText(message.body)] : [];
-    const [head, foot] = [drawAlertHead(message), drawAlertFoot(message)];
+    const head = drawAlertHead(message);
+    const foot = drawAlertFoot(message, head);
     this.elements = [...head, ...this.elements, ...caption, ...foot];
     this.style = this.style === 'media' || this.style === 'saved' ? 'saved' : '';
   }

@@ -3,9 +3,10 @@
 // Draws one message. Each part is drawn again only if it has changed, so a player keeps playing.
 
 import { button, element, face, hueOf, icon, isTouch, label, make, nameElement } from '../dom.js';
+import { isAmendment } from '../model/entry.js';
 import { stateOf } from '../model/outbox.js';
 import { parts, t } from '../strings.js';
-import { bytesText } from '../text.js';
+import { bytesText, dayOf } from '../text.js';
 import { changeDetector, quoteParts } from './elements.js';
 import { MessageContent, PROGRESS_MS } from './message-content.js';
 import { ReactionsView } from './reactions-view.js';
@@ -33,6 +34,19 @@ const FORMATS = {
   dated: new Intl.DateTimeFormat(undefined, { month: 'short', day: 'numeric', ...CLOCK }),
   full: new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' }),
 };
+
+/**
+ * @param {number} at
+ * @param {boolean} isDated
+ */
+function drawTime(at, isDated) {
+  const date = new Date(at);
+  const members = { dateTime: date.toISOString(), title: FORMATS.full.format(date) };
+  const time = make('time', members, FORMATS[isDated ? 'dated' : 'plain'].format(date));
+  time.classList.toggle('dated', isDated);
+  time.setAttribute('aria-live', 'off');
+  return time;
+}
 
 export class MessageView {
   /** @type {HTMLElement} */
@@ -157,23 +171,34 @@ export class MessageView {
   }
 
   /** @param {MessageRow} row */
-  #drawFooter({ message: { entry, isOwn, isEdited, isCleared, mentionsUser }, item, isDated }) {
+  #drawFooter({ message, item, isDated }) {
+    const { entry, update, isOwn, isEdited, isCleared, isResolved, mentionsUser } = message;
     const hasArrived = entry.server !== '' || entry.outgoing?.accepted;
     const mark = !isOwn ? null : item ? 'waits' : hasArrived ? 'arrived' : '';
-    const note = isEdited && t(isCleared ? 'cleared' : 'corrected');
-    if (!this.#hasChanged.footer(entry.time, isDated, note, mentionsUser, mark)) return;
+    const change = isCleared
+      ? 'cleared'
+      : isResolved
+        ? 'resolved'
+        : update
+          ? 'updated'
+          : 'corrected';
+    const note = isEdited && t(change);
+
+    // An alert shows when it fired, if the page still has that version, and when it last changed.
+    const time = update?.time ?? entry.time;
+    const first = message.versions[0];
+    const fired = update && first && !isAmendment(first) ? first.time : null;
+    if (!this.#hasChanged.footer(time, fired, isDated, note, mentionsUser, mark)) return;
+
+    const needsDate = (/** @type {number} */ at) =>
+      isDated || dayOf(at) !== dayOf(entry.time ?? at);
+    const spansDays = fired !== null && time !== null && dayOf(fired) !== dayOf(time);
     this.#footer.replaceChildren(
       ...(mentionsUser ? [icon('at', t('mentionsYou'))] : []),
+      ...(fired === null ? [] : [drawTime(fired, spansDays || needsDate(fired)), '–']),
       ...(note ? [element('span', 'corrected', note)] : []),
+      ...(time === null ? [] : [drawTime(time, spansDays || needsDate(time))]),
     );
-    if (entry.time !== null) {
-      const date = new Date(entry.time);
-      const members = { dateTime: date.toISOString(), title: FORMATS.full.format(date) };
-      const time = make('time', members, FORMATS[isDated ? 'dated' : 'plain'].format(date));
-      time.classList.toggle('dated', isDated);
-      time.setAttribute('aria-live', 'off');
-      this.#footer.append(time);
-    }
     if (mark === null) return;
     const tick = label(
       make('span', { className: 'tick', hidden: mark === '' }),

@@ -4,6 +4,7 @@
 mod alerts;
 mod archive;
 mod channels;
+mod charts;
 mod conversation;
 mod dashboard;
 mod deletion;
@@ -19,6 +20,7 @@ mod outages;
 mod phone;
 mod pictures;
 mod private;
+mod problems;
 mod proxy;
 mod reading;
 mod released;
@@ -28,10 +30,10 @@ mod storage_reports;
 mod user;
 
 use self::{
-    alerts::*, archive::*, channels::*, conversation::*, dashboard::*, deletion::*, device_copy::*,
-    devices::*, images::*, invitations::*, joining::*, key_changes::*, media::*, offline_start::*,
-    outages::*, phone::*, pictures::*, private::*, reading::*, released::*, replica::*, replies::*,
-    storage_reports::*,
+    alerts::*, archive::*, channels::*, charts::*, conversation::*, dashboard::*, deletion::*,
+    device_copy::*, devices::*, images::*, invitations::*, joining::*, key_changes::*, media::*,
+    offline_start::*, outages::*, phone::*, pictures::*, private::*, problems::*, reading::*,
+    released::*, replica::*, replies::*, storage_reports::*,
 };
 
 black_box::suite! {
@@ -50,6 +52,10 @@ black_box::suite! {
     a_frozen_tab_is_notified_by_the_server,
     leaving_offline_ends_only_that_subscription,
     the_dashboard_plots_readings,
+    readings_become_a_chart,
+    a_conversation_of_numbers_loads_no_chart,
+    a_private_channel_has_a_chart,
+    a_backup_disk_disappears_and_returns,
     a_new_machine_is_restored_from_the_replica,
     the_replica_takes_over_the_address,
     a_photo,
@@ -147,4 +153,5 @@ black_box::once! {
     #![ignore = "needs chromium-driver"]
     pictures,
     dashboard_picture,
+    chart_picture,
 }

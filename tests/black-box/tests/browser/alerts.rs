@@ -43,7 +43,7 @@ pub(super) fn alerts_and_mentions(binary: &Binary) {
              .map((it) => it.textContent).join('|')"
         )
     };
-    let expected = "Urgent|Smoke <b>alarm</b>|Sensor 3|example.org|🔥|cellar";
+    let expected = "Urgent|🔥Smoke <b>alarm</b>|Sensor 3|example.org|cellar";
     tab.wait_for(&format!("{} === '{expected}'", parts("urgent")));
     tab.wait_for("document.querySelector('.high img')?.naturalWidth === 2");
     tab.expect(&parts("high"), "High priority|Front door");

@@ -47,6 +47,14 @@ pub(super) fn a_photo(binary: &Binary) {
         panic!("an image is a binary message");
     };
     assert!(sent.starts_with(b"RIFF") || sent.starts_with(b"\x89PNG"));
+
+    tab.type_into("#file", &server.home().file("door.png", IMAGE));
+    tab.wait_for("document.querySelector('#attached input')");
+    tab.type_into("#attached input", "Front door\u{e007}");
+    terminal.expect([Message::binary(
+        [IMAGE, b"\0\0alice\0Front door\0note"].concat(),
+    )]);
+
     // Several in one go, which are sent as soon as they are ready.
     let pictures = ["a.png", "b.png"].map(|name| server.home().file(name, IMAGE));
     tab.type_into("#file", &pictures.join("\n"));

@@ -70,6 +70,7 @@ pub(super) fn shoot(tab: &Tab, name: &str) {
         let file = match (name, scheme) {
             ("desktop", "light") => "page.png",
             ("dashboard", "light") => "dashboard.png",
+            ("chart", "light") => "chart.png",
             _ => continue,
         };
         let docs = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs"));

@@ -1,0 +1,136 @@
+//! A channel of readings is shown as charts.
+
+use black_box::{Binary, Browser, Server, Tab, TempDir};
+
+use super::pictures::{set_screen, shoot};
+use super::private::{SECRET, command, enter_as, follow_link};
+use super::user::{JOINED, add, assert_clean, follow, has, is_shown, join, page_of, pick, say};
+
+const LEFT: &str = "\u{e012}";
+const HOME: &str = "\u{e011}";
+
+/// The name and the shown value of each chart.
+const CHARTS: &str = "[...document.querySelectorAll('.field-chart')].map((chart) => \
+    [...chart.querySelectorAll('h2, .latest b')].map((part) => part.textContent).join('=')).join('; ')";
+
+const HAS_CODE: &str =
+    "performance.getEntriesByType('resource').some(({ name }) => name.includes('/chart/'))";
+
+/// Spreads the stored messages over the last day, with a silence of two hours.
+const ONE_DAY: &str = "
+    document.body.style.fontFamily = 'Roboto, system-ui';
+    const { parse } = JSON;
+    return fetch('/mles/example/messages?last=1000').then((page) => page.text()).then((lines) => {
+      const times = lines.trim().split('\\n').map((line) => parse(line).ts).reverse();
+      const ages = new Map(times.map((ts, at) => [ts, (at + (at > 80 ? 24 : 0)) * 300e6 + 130e6]));
+      JSON.parse = (text) => {
+        const parsed = parse(text);
+        return ages.has(parsed?.ts) ? { ...parsed, ts: parsed.ts - ages.get(parsed.ts) } : parsed;
+      };
+    })";
+
+fn with_archive(binary: &Binary, folder: &TempDir) -> Server {
+    let file = folder.path().join("history.db");
+    let options = format!("--history-file {} --keep 1y", file.display());
+    Server::start(binary, &options)
+}
+
+fn publish<T: Into<String>>(server: &Server, readings: impl IntoIterator<Item = T>) {
+    let mut sensor = server.join("sensor", "example");
+    sensor.send_all(readings.into_iter().map(Into::into));
+    sensor.settle();
+    sensor.leave();
+}
+
+fn wait_for_charts(tab: &Tab, expected: &str) {
+    tab.expect(CHARTS, expected.replace('~', "\u{a0}"));
+}
+
+pub(super) fn readings_become_a_chart(binary: &Binary) {
+    let folder = TempDir::new();
+    let (server, tab) = (with_archive(binary, &folder), Browser::start().open());
+    publish(&server, ["-3.5 °C", "sensor error"]);
+    publish(&server, (0..1500).map(|_| "1e1 °C"));
+    publish(&server, ["21,5 °C"]);
+    join(&tab, &server, "alice", "");
+    wait_for_charts(&tab, "Value=21.5~°C");
+    tab.wait_for("document.querySelector('.chart-notes').textContent.includes('left out: 1.')");
+
+    // The oldest value is only in the archive.
+    tab.type_into(".plot", LEFT);
+    wait_for_charts(&tab, "Value=10~°C");
+    tab.type_into(".plot", HOME);
+    wait_for_charts(&tab, "Value=-3.5~°C");
+    tab.run("document.activeElement.blur()");
+
+    publish(&server, [r#"{"<b>rpm</b>":1200,"state":"on"}"#]);
+    wait_for_charts(&tab, "Value=21.5~°C; <b>rpm</b>=1,200");
+
+    tab.click("#chart-tabs button:last-child");
+    tab.wait_for(&has("sensor", "21,5 °C"));
+    tab.expect(&is_shown("chart"), false);
+    assert_clean(&tab, &[]);
+}
+
+pub(super) fn a_conversation_of_numbers_loads_no_chart(binary: &Binary) {
+    let (server, tab) = (Server::start(binary, ""), Browser::start().open());
+    join(&tab, &server, "alice", "");
+    say(&tab, "7");
+    let mut bob = server.join("bob", "example");
+    bob.send_all(["bob: 8", "bob: 9"]);
+    tab.wait_for(&has("bob", "9"));
+    tab.expect(HAS_CODE, false);
+
+    add(&tab, "shed");
+    server.join("sensor", "shed").send_and_settle("4");
+    wait_for_charts(&tab, "Value=4");
+    tab.expect(HAS_CODE, true);
+
+    pick(&tab, "example");
+    tab.expect(&is_shown("chart-tabs"), false);
+    tab.expect(&is_shown("log"), true);
+    assert_clean(&tab, &[]);
+}
+
+pub(super) fn a_private_channel_has_a_chart(binary: &Binary) {
+    let (server, tab) = (Server::start(binary, ""), Browser::start().open());
+    let publish = |reading: &str| {
+        let line = format!("pub {reading}");
+        command(binary, &server, SECRET, &line)
+            .wait()
+            .assert_code(0);
+    };
+    publish("55%");
+    follow_link(&tab, &server, "");
+    enter_as(&tab, "alice");
+    wait_for_charts(&tab, "Value=55~%");
+
+    publish("56%");
+    wait_for_charts(&tab, "Value=56~%");
+    assert_clean(&tab, &[]);
+}
+
+pub(super) fn chart_picture(binary: &Binary) {
+    let folder = TempDir::new();
+    let (server, tab) = (with_archive(binary, &folder), Browser::start().open());
+    if tab.skips_without_chromium() {
+        return;
+    }
+
+    let readings = (0..260).map(|step| {
+        let angle = f64::from(step) / 42.0;
+        let temperature = 19.5 - 2.0 * angle.cos() + 0.15 * (angle * 9.0).sin();
+        let power = if step == 70 { 2150 } else { 140 + step % 7 * 9 };
+        format!(r#"{{"temperature":{temperature:.1},"power":{power}}}"#)
+    });
+    publish(&server, readings);
+
+    set_screen(&tab, 1100, false);
+    follow(&tab, &format!("{}?lang=en", page_of(&server)));
+    tab.run(ONE_DAY);
+    tab.type_into("#name", "Kim\u{e007}");
+    tab.wait_for(&format!("{JOINED} || {CHARTS}"));
+    tab.wait_for("document.querySelector('.curve')?.getAttribute('d').split('M').length === 3");
+    shoot(&tab, "chart");
+    assert_clean(&tab, &[]);
+}

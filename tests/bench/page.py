@@ -7,7 +7,7 @@ It fills a channel with 200 messages and one with --messages, of which every hun
 Each round opens both channels, each in a new browser profile, and then visits them again after ten
 more messages. A relay counts the bytes in both directions, including HTTP headers but without TLS.
 Finally, it scrolls up through --scroll messages with their photos, and measures the memory
-at five points.
+at five points. It also opens the chart of a week of readings, and of ten times as many.
 
 The exit status is 1 if a result exceeds its limit. It needs Linux, Chromium, and 100 MB of disk space.
 """
@@ -38,6 +38,7 @@ SMALL, PHOTO_EVERY, NEW_MESSAGES, CHECKPOINTS = 200, 100, 10, 5
 FIRST_VISIT_BYTES_MAX, CPU_RATIO_MAX = 350_000, 1.5
 SECOND_VISIT_BYTES_MAX = 20_000  # ten messages, and the checks for a new version
 HEAP_GROWTH_MAX = 1.25  # from the first checkpoint to the last
+WEEK_OF_READINGS, CHART_RATIO_MAX, CHART_GROWTH_MAX = 7 * 24 * 60, 2.0, 10.0
 QUIET_SECONDS = 1.0
 
 IS_OPEN = "document.body?.dataset.status === 'joined' && !document.querySelector('[aria-busy]')"
@@ -80,12 +81,22 @@ class Channel:
     def __init__(self, port: int, name: str) -> None:
         self.port, self.name, self.count = port, name, 0
 
+    def text(self, number: int) -> str:
+        return text(number)
+
+    def message(self, number: int) -> str | bytes:
+        return photo(number) if number % PHOTO_EVERY == PHOTO_EVERY - 3 else f"bob: {text(number)}"
+
+    def is_shown(self) -> str:
+        """A condition in JavaScript."""
+        return f"{IS_OPEN} && {TEXTS}.includes({json.dumps(text(self.count))})"
+
     def publish(self, count: int) -> None:
         """Publishes in batches, and waits until the archive contains each batch."""
         last = self.count + count
         while self.count < last:
             numbers = range(self.count + 1, min(last, self.count + 2000) + 1)
-            messages = [photo(n) if n % PHOTO_EVERY == PHOTO_EVERY - 3 else f"bob: {text(n)}" for n in numbers]
+            messages = [self.message(number) for number in numbers]
             with socket.create_connection(("127.0.0.1", self.port)) as connection:
                 connection.sendall(
                     b"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
@@ -103,10 +114,23 @@ class Channel:
         url = f"http://127.0.0.1:{self.port}/mles/{self.name}/messages?before=now&last=5"
         for _ in range(600):
             with urllib.request.urlopen(url) as response:
-                if text(self.count).encode() in response.read():
+                if self.text(self.count).encode() in response.read():
                     return
             time.sleep(0.1)
         sys.exit(f"message {self.count} has not reached the archive")
+
+
+class Readings(Channel):
+    """A sensor's channel. Its readings arrive at once, so the first chart has to load all of them."""
+
+    def text(self, number: int) -> str:
+        return f"{number % 40}.{number:06}"
+
+    def message(self, number: int) -> str | bytes:
+        return self.text(number)
+
+    def is_shown(self) -> str:
+        return f"document.querySelector('#chart[aria-busy=false] .plot[aria-valuemax=\"{self.count - 1}\"]')"
 
 
 class Relay(socketserver.ThreadingTCPServer):
@@ -177,7 +201,7 @@ def visit(browser: Chromium, relay: Relay, channel: Channel, is_first: bool) -> 
     if is_first:
         browser.wait_for("document.querySelector('#name') && !document.querySelector('#unstarted')")
         browser.evaluate("document.querySelector('#name').value = 'alice'; document.querySelector('#enter').click()")
-    browser.wait_for(f"{IS_OPEN} && {TEXTS}.includes({json.dumps(text(channel.count))})")
+    browser.wait_for(channel.is_shown())
     browser.wait_for("await caches.match('/mles/')")
     counts = relay.take_counts()
     return {
@@ -200,6 +224,23 @@ def visit_twice(relay: Relay, channel: Channel) -> list[dict[str, float]]:
     channel.publish(PHOTO_EVERY - NEW_MESSAGES)
     relay.take_counts()
     return [first, second]
+
+
+def first_visit_seconds(relay: Relay, channel: Channel) -> float:
+    with new_browser() as browser:
+        browser.wait_until_idle()
+        return visit(browser, relay, channel, True)["CPU time (s)"]
+
+
+def chart_ratios(relay: Relay, port: int, rounds: int) -> tuple[float, float]:
+    """The CPU time for a week of readings against a chat, and for ten times as many against that week."""
+    channels = [Channel(port, "chat"), Readings(port, "week"), Readings(port, "dense")]
+    for channel, count in zip(channels, [SMALL, WEEK_OF_READINGS, 10 * WEEK_OF_READINGS]):
+        channel.publish(count)
+
+    times = [{channel.name: first_visit_seconds(relay, channel) for channel in channels} for _ in range(rounds)]
+    medians = show("CPU time (s) of a first visit", times)
+    return medians["week"] / medians["chat"], medians["dense"] / medians["week"]
 
 
 def scroll(relay: Relay, channel: Channel, distance: int) -> list[dict[str, float]]:
@@ -246,12 +287,15 @@ def main() -> None:
         ratios = [it[0]["CPU time (s)"] / base[0]["CPU time (s)"] for it, base in zip(large_visits, small_visits)]
         print("CPU ratio in each round:", ", ".join(f"{it:.2f}" for it in ratios))
         heaps = [show("scrolled", [it])["JavaScript heap (MiB)"] for it in scroll(relay, large, options.scroll)]
+        chart_ratio, chart_growth = chart_ratios(relay, port, options.rounds)
     second_bytes = 1000 * sum(value for name, value in second.items() if name.endswith("(kB)"))
     results = [
         ("first visit without photos (B)", 1000 * (first["page (kB)"] + first["messages (kB)"]), FIRST_VISIT_BYTES_MAX),
         ("CPU ratio", statistics.median(ratios), CPU_RATIO_MAX),
         ("second visit (B)", second_bytes, SECOND_VISIT_BYTES_MAX),
         ("growth of the heap", heaps[-1] / heaps[0], HEAP_GROWTH_MAX),
+        ("a week of readings against a chat", chart_ratio, CHART_RATIO_MAX),
+        ("ten times as many readings", chart_growth, CHART_GROWTH_MAX),
     ]
     for name, value, limit in results:
         print(f"{'ok' if value <= limit else 'FAILED':6} {name}: {value:.2f}, limit {limit}")

@@ -344,7 +344,7 @@ fn a_former_address_is_reported_and_one_command_changes_it(binary: &Binary) {
     let folder = TempDir::new();
     let config = folder.file("mles.toml", "");
     let run = |line: &str| run(binary, line, &[("MLES_CONFIG", &config)]);
-    let at_home = link(&run("setup 10.213.77.91 --name A"));
+    let at_home = link(&run("setup 10.213.77.91 --name A")).to_owned();
     let public = at_home.replace("10.213.77.91:8077", "example.org");
     assert_eq!(link(&run("setup example.org --change-address")), public);
     assert_eq!(link(&run("setup 10.213.77.91 --change-address")), at_home);

@@ -29,7 +29,19 @@ test('numbers are read with their units', () => {
 
 test('an ambiguous or other text is no reading', () => {
   const numbers = ['1,234', '12,500 W', '1,234.5', '1.234,5', '1 000', '0x1F', '0x2', '1e999'];
-  const others = ['', ' ', 'NaN', 'off', '12:30', '2027-01-03', '1.2.3', '1h30', '5 more to go'];
+  const others = [
+    '',
+    ' ',
+    'NaN',
+    'off',
+    '12:30',
+    '2027-01-03',
+    '1.2.3',
+    '1h30',
+    '4k2',
+    '1m2s',
+    '5 more to go',
+  ];
   const objects = ['[1]', '{"a":1', '{}', '{"a":null,"b":"3","c":true,"d":{"e":1},"f":1e999}'];
   for (const text of [...numbers, ...others, ...objects]) {
     assert.deepEqual(readValues(text), [], text);
@@ -62,6 +74,24 @@ test('a silence and a gap break the line, and another text is counted', () => {
   const { series, leftOut } = seriesOf(samples, MINUTE);
   assert.deepEqual(startsOf(series[0]), [1, 30, 32]);
   assert.deepEqual([series.length, series[0].points.length, leftOut], [1, 7, 1]);
+});
+
+test('a change of the rate is no silence, and earlier readings show the rate', () => {
+  const slow = Array.from({ length: 20 }, (_, at) => sample(5 * at, '1'));
+  const fast = Array.from({ length: 99 }, (_, at) => sample(100 + at / 6, '2'));
+  assert.deepEqual(startsOf(seriesOf([...slow, ...fast], 0).series[0]), [0]);
+
+  const samples = [1, 2, 3, 4, 60].map((minute) => sample(minute, '5'));
+  assert.deepEqual(startsOf(seriesOf(samples, 4 * MINUTE).series[0]), [4, 60]);
+});
+
+test('regular senders have their own lines, and changing names share one', () => {
+  const linesOf = (...names) => {
+    const samples = names.map((uid, at) => ({ ...sample(at, '5'), uid }));
+    return seriesOf(samples, 0).series.map(({ sender, points }) => [sender, points.length]);
+  };
+  assert.deepEqual(linesOf('hall', 'freezer', 'hall', 'freezer').flat(), ['freezer', 2, 'hall', 2]);
+  assert.deepEqual(linesOf('a', 'b', 'c'), [['', 3]]);
 });
 
 test('the latest value is known even if the period has none', () => {
@@ -103,7 +133,7 @@ test('a conversation of numbers is no channel of readings', () => {
 test('samples follow pages, live messages, edits and deletions', async () => {
   const server = new FakeServer();
   const sent = Array.from({ length: 2500 }, (_, at) => server.publish(String(at)));
-  server.publish(`-1 (corrects ${sent[1].id})`);
+  const correction = server.publish(`-1 (corrects ${sent[1].id})`);
   server.publish(`(takes back ${sent[2].id})`);
   const { model } = await Page.open(server);
   const samples = new Samples(model, () => {});
@@ -119,6 +149,27 @@ test('samples follow pages, live messages, edits and deletions', async () => {
   samples.follow();
   samples.applyDeletions();
   assert.deepEqual([numbers().length, numbers()[0], numbers().at(-1)], [2499, -1, 77]);
+
+  server.delete(correction);
+  await settle();
+  samples.applyDeletions();
+  samples.follow();
+  await samples.loadFrom(0);
+  assert.deepEqual([numbers().length, numbers()[0]], [2499, 1]);
+});
+
+test('an alarm among older readings is found', async () => {
+  const server = new FakeServer();
+  server.publish('99 (priority urgent)');
+  for (let at = 0; at < 1500; at += 1) server.publish(String(at));
+  const { model } = await Page.open(server);
+  const samples = new Samples(model, () => {});
+
+  samples.follow();
+  assert.equal(samples.hasOnlyReadingsAfter(0), false);
+  await samples.loadFrom(0);
+  assert.equal(samples.hasOnlyReadingsAfter(0), false);
+  assert.equal(samples.hasOnlyReadingsAfter(samples.all[0].time), true);
 });
 
 test('the command for an invitation names exactly this channel', () => {

@@ -18,7 +18,7 @@ const SCALED_MAX = 128_000_000; // pixels of an own image that is scaled down: a
 export const PIXELS_MAX = 50_000_000; // of an image of others that is decoded
 const FILES_MAX = 20; // in one go
 const CAPTION_MAX = 1000; // characters
-const TRAILER_MAX = 1024; // bytes kept free for what follows a file in its frame
+const TRAILER_MAX = 4096; // bytes kept free for what follows a file in its frame
 
 const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 

@@ -33,11 +33,20 @@ const LABELLED_LINK =
   /!?\[(?<label>(?:[^[\]\n]|\[[^[\]\n]{0,40}\]){1,200})\]\((?<address>https?:\/\/(?:[^\s()]|\([^\s()]{0,100}\)){1,2000})\)/;
 
 /**
- * A comment, a setting or a line of a crontab. Its asterisks, underscores and backticks carry
- * meaning, so they stay.
+ * A comment, a setting, a line of a crontab, or a quoted pattern. A message with such a line is a
+ * pasted file, whose asterisks, underscores and backticks carry meaning.
  */
-const VERBATIM_LINE =
-  /^[ \t]*(?:#|[\w.-]{1,64} ?=|@(?:reboot|hourly|daily|weekly|monthly|yearly) |(?:[\d*][\d*,/-]{0,99}[ \t]{1,16}){3}[\w*]).*/gm;
+const LINE_OF_FILE = new RegExp(
+  [
+    /^[ \t]{0,99}(?:#(?!#)|;[ ;]|\/\/|(?:export )?[\w.-]{1,64} {0,32}=)/,
+    /^[ \t]{0,99}@(?:reboot|hourly|daily|midnight|weekly|monthly|yearly|annually) /,
+    /^[ \t]{0,99}(?:[\d*][\d*,/-]{0,99}[ \t]{1,16}){3}[\w*]/,
+    /"[*_][^\s"]{1,99}"/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'm',
+);
 
 /** Everything whose inside is not formatted, and the markers of bold and italic text. */
 const TOKEN = new RegExp(
@@ -152,18 +161,9 @@ function isTable(text) {
   return !text.includes('`') && !WEB_ADDRESS.test(text);
 }
 
-/**
- * @param {string} text
- * @returns {(index: number) => boolean} Whether a place is in a verbatim line. The places must rise.
- */
-function verbatimTest(text) {
-  const lines = text.matchAll(VERBATIM_LINE);
-  let line = lines.next().value;
-  return (index) => {
-    while (line !== undefined && line.index + line[0].length <= index) line = lines.next().value;
-    return line !== undefined && line.index <= index;
-  };
-}
+/** @param {string} text Its code blocks don't count. */
+const isPastedFile = (text) =>
+  text.split('```').some((part, at) => at % 2 === 0 && LINE_OF_FILE.test(part));
 
 /**
  * Splits a message into spans. `*bold*`, `**bold**` and `_italic_` must start and end at word
@@ -208,10 +208,10 @@ export function parseFormatting(message) {
     }
   }
 
-  const [tokens, isVerbatim] = [new RegExp(TOKEN), verbatimTest(text)];
+  const [tokens, isVerbatim] = [new RegExp(TOKEN), isPastedFile(text)];
   for (let match; spans < SPANS_MAX && (match = tokens.exec(text)) !== null;) {
     const { marker, code, address } = match.groups ?? {};
-    if ((marker ?? code ?? address) !== undefined && isVerbatim(match.index)) {
+    if ((marker ?? code ?? address) !== undefined && isVerbatim) {
       tokens.lastIndex = match.index + 1;
       continue;
     }

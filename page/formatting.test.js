@@ -145,3 +145,16 @@ test('links of Markdown are readable, and show their host', () => {
     ),
   ]);
 });
+
+test('a pasted file keeps every character', () => {
+  for (const text of [
+    'export NOW=`date +%F`',
+    'PAT  = *a*',
+    '- "*draft*"',
+    '; ignore *old*',
+    '@midnight rm *a*',
+    '# servers\nHost *prod*',
+  ]) {
+    assert.deepEqual(parseFormatting(text), [{ type: 'text', text }]);
+  }
+});

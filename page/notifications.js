@@ -40,7 +40,7 @@ const isPushed = ({ client }) => push.works && client.push?.for === 'all' && cli
 export function outlookOf(channel) {
   if (globalThis.Notification === undefined) return [navigator.standalone === false ? 'bellInstall' : 'bellImpossible']; // iOS
   if (Notification.permission === 'denied') return ['bellNever', 'bellBlocked'];
-  if (!rings(channel)) return ['bellNever'];
+  if (!rings(channel) || channel.state.isRemoved || channel.isRevoked) return ['bellNever'];
   if (!push.works) return ['bellOpen', push.obstacle];
   return [channel.client.fitsPush ? 'bellClosed' : 'bellTooLong'];
 }

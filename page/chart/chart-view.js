@@ -5,6 +5,7 @@
 import { button, element, emit, make, on, setText } from '../dom.js';
 import { countText } from '../model/channel-list.js';
 import { hasReadings } from '../model/has-readings.js';
+import { covers } from '../model/reading.js';
 import { t } from '../strings.js';
 import { byId } from '../views/elements.js';
 import { FieldView, dayAndTime } from './field-view.js';
@@ -27,6 +28,8 @@ const PAUSE_MIN_MS = 200;
 
 /** @type {WeakMap<Channel, PeriodName | 'messages'>} What the user has chosen for each channel. */
 const choices = new WeakMap();
+/** @type {WeakMap<Channel, string>} The ID of the last alarm or mention that has hidden the chart. */
+const interruptions = new WeakMap();
 
 /** @type {{ channel: Channel, samples: Samples } | null} */
 let shown = null;
@@ -60,13 +63,30 @@ byId('scroll').before(bar);
 byId('log').before(root);
 
 /**
- * An unread alarm or mention is more important than the chart.
+ * A new alarm or mention is more important than the chart. It may already count as read, because
+ * the messages appear before this module is loaded.
  *
+ * @param {Channel} channel
+ */
+function yieldToAlarms(channel) {
+  const { timeline, reading, messages } = channel.model.conversation;
+  const newest = timeline.entries.findLast(
+    (entry) =>
+      !(covers(reading.line, entry) && covers(reading.mark, entry)) &&
+      messages.isNews(entry) &&
+      messages.isImportant(entry),
+  );
+  if (newest === undefined || interruptions.get(channel) === newest.id) return;
+  interruptions.set(channel, newest.id);
+  choices.set(channel, 'messages');
+}
+
+/**
  * @param {ChatModel} model
  * @returns {PeriodName | 'messages'}
  */
-function firstChoice({ conversation: { timeline, reading }, viewport }) {
-  if (reading.important.length > 0 || document.querySelector('.message.found')) return 'messages';
+function firstChoice({ conversation: { timeline }, viewport }) {
+  if (document.querySelector('.message.found')) return 'messages';
   const age = (/** @type {number} */ at) => Date.now() - (timeline.entries.at(at)?.time ?? 0);
   if (!viewport.hasOlder && age(0) < HOUR) return 'chartHour';
   return age(-1) < PERIODS.chartDay ? 'chartDay' : 'chartWeek';
@@ -162,10 +182,14 @@ function drawFields(all, period) {
  * The chart shows the readings, but any other message stays unread.
  *
  * @param {ChatModel} model
+ * @param {Samples} samples
  */
-function markReadingsAsRead({ conversation }) {
+function markReadingsAsRead({ conversation }, samples) {
   const { timeline, reading, messages } = conversation;
   const entries = timeline.entries.slice(reading.firstUnreadIndex);
+  const hasHole = entries.some(({ isDetached }) => isDetached);
+  if (hasHole && !samples.hasOnlyReadingsAfter((reading.mark?.order ?? 0) / 1000)) return;
+
   const other = entries.findIndex(
     (entry) =>
       messages.isNews(entry) && (valuesOf(entry).length === 0 || messages.isImportant(entry)),
@@ -194,6 +218,7 @@ export function showChart(channel) {
     if (!choices.has(channel)) choices.set(channel, firstChoice(channel.model));
   }
 
+  if (shown !== null) yieldToAlarms(shown.channel);
   const isChart = chosenLength() !== null;
   const wasChart = !root.hidden;
   [bar.hidden, root.hidden, byId('log').hidden] = [shown === null, !isChart, isChart];
@@ -205,7 +230,7 @@ export function showChart(channel) {
     tab.setAttribute('aria-pressed', String(choice === choices.get(shown.channel)));
   }
   if (isChart && shown.samples.follow()) drawSoon();
-  if (isChart && !document.hidden) markReadingsAsRead(model);
+  if (isChart && !document.hidden) markReadingsAsRead(model, shown.samples);
   load();
 
   const news = model.conversation.reading.unread;
@@ -216,6 +241,8 @@ export function showChart(channel) {
 on('amended', (/** @type {Channel} */ channel) => {
   if (channel !== shown?.channel) return;
   shown.samples.applyDeletions();
+  shown.samples.follow();
+  load();
   drawSoon();
 });
 on('status', (/** @type {Channel} */ channel) => channel === shown?.channel && load(true));

@@ -78,7 +78,8 @@ export class FieldView {
    */
   constructor(series, period) {
     [this.#series, this.#period] = [series, period];
-    const name = series.name.slice(0, NAME_MAX) || t('chartValue');
+    const parts = [series.sender, series.name].filter(Boolean);
+    const name = parts.map((part) => part.slice(0, NAME_MAX)).join(': ') || t('chartValue');
     const svg = shape('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none' });
     svg.append(this.#cursor, this.#line, this.#dots, this.#marker);
 

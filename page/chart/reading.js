@@ -13,7 +13,7 @@ import { readAlert } from '../alerts.js';
 
 const NUMBER = /[-+\u2212]?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[-+]?\d+)?/;
 /** It contains no digit except a power, so a date, a time or `1h30` has no unit. */
-const UNIT = /[\p{L}\p{Sc}°%‰℃℉](?:[\p{L}°%/·²³]|[23](?!\d)){0,11}/u;
+const UNIT = /(?:m[23](?=\/|$)|[\p{L}\p{Sc}°%‰℃℉])(?:m[23](?=\/|$)|[\p{L}°%/·²³]){0,11}/u;
 const WITH_UNIT = new RegExp(`^(${NUMBER.source})\\s?(${UNIT.source})?$`, 'iu');
 /** `1,234` has a decimal comma in some languages, and not in others. `0x2` is not zero. */
 const AMBIGUOUS = /^[-+\u2212]?(?:[1-9]\d{0,2},\d{3}(?!\d)|0[xb]\d|0x[a-f])/i;

@@ -2,6 +2,7 @@
 //
 // The readings of a channel: the newest from its conversation, and older ones from the server.
 
+import { readAlert } from '../alerts.js';
 import { readReference, readText } from '../chat.js';
 import { serverIdOf } from '../model/entry.js';
 import { readValues } from './reading.js';
@@ -17,6 +18,8 @@ import { readValues } from './reading.js';
  * @property {string | undefined} uid
  * @property {number} time In milliseconds since 1970.
  * @property {boolean} followsGap
+ * @property {boolean} [isAlarm]
+ * @property {boolean} [isEdit]
  * @property {import('./reading.js').Value[] | null} values Empty for a message that is no reading.
  *   Null if the message is deleted, or only changes another one.
  */
@@ -87,17 +90,30 @@ export class Samples {
     const fresh = run.filter(({ id }) => !this.#byId.has(id));
 
     // The connection has skipped messages, so the pages have to be read again.
-    if (fresh.length === run.length && run[0]?.isDetached && this.all.length > 0) {
-      [this.all, this.#next, this.#loadedFrom] = [[], 'now', Infinity];
-      this.#byId.clear();
-      this.#round += 1;
-    }
+    if (fresh.length === run.length && run[0]?.isDetached && this.all.length > 0) this.#restart();
     return this.#add(fresh.map(textOf));
   }
 
+  /** Call `follow()` and `loadFrom()` afterwards, because a deleted edit drops all samples. */
   applyDeletions() {
     const { deletions } = this.#model.conversation;
-    for (const sample of this.all) if (deletions.has(sample.serverId)) sample.values = null;
+    const deleted = this.all.filter(({ serverId }) => deletions.has(serverId));
+    for (const sample of deleted) sample.values = null;
+    if (deleted.some(({ isEdit }) => isEdit)) this.#restart();
+  }
+
+  /** @param {number} time Whether all later messages are loaded, and are ordinary readings. */
+  hasOnlyReadingsAfter(time) {
+    const isOther = (/** @type {Sample} */ sample) =>
+      sample.time > time && (sample.isAlarm || sample.values?.length === 0);
+    return (this.#loadedFrom <= time || this.#next === null) && !this.all.some(isOther);
+  }
+
+  #restart() {
+    [this.all, this.#next, this.#loadedFrom] = [[], 'now', Infinity];
+    this.#byId.clear();
+    this.#edits.clear();
+    this.#round += 1;
   }
 
   /** @param {number} time Loads pages back to this time. */
@@ -134,9 +150,10 @@ export class Samples {
     if (added.length === 0) return false;
 
     // The sort is quick, because both lists are in order.
-    const isOlder = added[0].time < (this.all[0]?.time ?? 0);
-    this.all = isOlder ? added.concat(this.all) : this.all.concat(added);
-    this.all.sort((a, b) => a.time - b.time);
+    const byTime = (/** @type {Sample} */ a, /** @type {Sample} */ b) => a.time - b.time;
+    added.sort(byTime);
+    if (added[0].time >= (this.all.at(-1)?.time ?? 0)) this.all.push(...added);
+    else this.all = added.concat(this.all).sort(byTime);
     for (const { id } of this.all.splice(0, this.all.length - MESSAGES_MAX)) this.#byId.delete(id);
     return true;
   }
@@ -153,10 +170,12 @@ export class Samples {
     if (reference === null || reference.kind === 'reply') {
       const edit = this.#edits.size === 0 ? undefined : this.#edits.get(`${id} ${uid}`);
       sample.values = edit === undefined ? readValues(text) : edit.values;
+      sample.isAlarm = text.endsWith(')') && /high|urgent/.test(readAlert(text).priority);
       return sample;
     }
 
     // Nothing undoes a retraction.
+    sample.isEdit = true;
     const key = `${reference.id} ${uid}`;
     const isRetraction = reference.kind === 'takeBack';
     const edit = {

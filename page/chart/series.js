@@ -14,6 +14,7 @@
  * @property {string} key
  * @property {string} name
  * @property {string} unit
+ * @property {string} sender Empty unless the channel has several regular senders.
  * @property {Point[]} points Those within the period, oldest first.
  * @property {Point} latest It may be older than the period.
  */
@@ -24,6 +25,10 @@ export const FIELDS_MAX = 12;
 const SILENCE_FACTOR = 4;
 /** A shorter pause is never a silence, in milliseconds. */
 const SILENCE_MIN = 10_000;
+/** The number of pauses on each side that show what is usual. */
+const NEIGHBOURS = 5;
+/** The number of messages before the period that supply such pauses. */
+const LEAD_IN = 100;
 
 /**
  * @param {Sample[]} samples Oldest first.
@@ -39,47 +44,76 @@ export function seriesOf(samples, from) {
   // The newest readings choose the fields, so that one that was renamed does not crowd them out.
   const last = samples.findLast(({ values }) => values?.length);
   const start = Math.min(from, last?.time ?? from);
+  const first = samples.findLastIndex(({ time }) => time < start) + 1;
+  const senders = regularSenders(samples.slice(first));
   const others = new Set();
-  for (let at = samples.length - 1; at >= 0 && samples[at].time >= start; at -= 1) {
-    const { time, values, followsGap } = samples[at];
+  for (let at = samples.length - 1; at >= Math.max(0, first - LEAD_IN); at -= 1) {
+    const { time, uid = '', values, followsGap } = samples[at];
+    const sender = senders.has(uid) ? uid : '';
     if (values?.length === 0 && time >= from) leftOut += 1;
 
     for (const { name, unit, number } of values ?? []) {
-      const key = unit === '' ? name : `\0${unit}`;
+      const key = `${sender}\0${unit}\0${name}`;
       const point = { time, number, isStart: false };
       let field = fields.get(key);
+      if (field === undefined && at < first) continue;
       if (field === undefined && fields.size === FIELDS_MAX) {
         others.add(key);
         continue;
       }
 
       if (field === undefined) {
-        field = { key, name, unit, points: [], latest: point, gaps };
+        field = { key, name, unit, sender, points: [], latest: point, gaps };
         fields.set(key, field);
       }
       const later = field.points.at(-1);
       if (later !== undefined) later.isStart = field.gaps !== gaps;
       field.gaps = gaps;
-      if (time >= from) field.points.push(point);
+      field.points.push(point);
     }
     if (followsGap) gaps += 1;
   }
 
   const series = [...fields.values()];
-  for (const { points } of series) markSilences(points.reverse());
+  for (const { points } of series) {
+    markSilences(points.reverse());
+    points.splice(0, points.findLastIndex(({ time }) => time < from) + 1);
+    if (points.length > 0) points[0].isStart = true;
+  }
   return { series, leftOut, moreFields: others.size };
 }
 
-/** @param {Point[]} points */
-function markSilences(points) {
-  if (points.length === 0) return;
-  const pauses = new Float64Array(points.length - 1);
-  pauses.forEach((_, at) => (pauses[at] = points[at + 1].time - points[at].time));
-  const usual = pauses.slice().sort()[(pauses.length - 1) >> 1];
-  const longest = Math.max(SILENCE_MIN, SILENCE_FACTOR * usual);
+/**
+ * Returns the senders that need lines of their own. A script may have a new name for each reading.
+ *
+ * @param {Sample[]} samples
+ */
+function regularSenders(samples) {
+  const [seen, regular] = [new Set(), new Set()];
+  for (const { uid, values } of samples) {
+    if (values?.length) (seen.has(uid) ? regular : seen).add(uid);
+  }
+  return regular.size > 1 ? regular : new Set();
+}
 
-  points[0].isStart = true;
-  pauses.forEach((pause, at) => (points[at + 1].isStart ||= pause > longest));
+/**
+ * A sensor can change its rate, so a silence must stand out from the pauses on both sides.
+ *
+ * @param {Point[]} points
+ */
+function markSilences(points) {
+  const pauses = points.slice(1).map(({ time }, at) => time - points[at].time);
+  const median = (/** @type {number[]} */ side) =>
+    side.sort((a, b) => a - b)[(side.length - 1) >> 1];
+
+  pauses.forEach((pause, at) => {
+    if (pause <= SILENCE_MIN || pauses.length === 1) return;
+    const before = median(pauses.slice(Math.max(0, at - NEIGHBOURS), at)) ?? 0;
+    if (pause <= SILENCE_FACTOR * before) return;
+
+    const after = median(pauses.slice(at + 1, at + 1 + NEIGHBOURS)) ?? 0;
+    points[at + 1].isStart ||= pause > SILENCE_FACTOR * after;
+  });
 }
 
 /**

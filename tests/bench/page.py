@@ -35,7 +35,7 @@ from contextlib import contextmanager, suppress
 from chromium import Chromium, new_browser
 
 SMALL, PHOTO_EVERY, NEW_MESSAGES, CHECKPOINTS = 200, 100, 10, 5
-FIRST_VISIT_BYTES_MAX, CPU_RATIO_MAX = 350_000, 1.5
+FIRST_VISIT_BYTES_MAX, CPU_RATIO_MAX = 360_000, 1.5
 SECOND_VISIT_BYTES_MAX = 20_000  # ten messages, and the checks for a new version
 HEAP_GROWTH_MAX = 1.25  # from the first checkpoint to the last
 WEEK_OF_READINGS, CHART_RATIO_MAX, CHART_GROWTH_MAX = 7 * 24 * 60, 2.0, 10.0

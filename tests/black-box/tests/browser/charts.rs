@@ -66,6 +66,11 @@ pub(super) fn readings_become_a_chart(binary: &Binary) {
     publish(&server, [r#"{"<b>rpm</b>":1200,"state":"on"}"#]);
     wait_for_charts(&tab, "Value=21.5~°C; <b>rpm</b>=1,200");
 
+    publish(&server, ["Too hot (priority high)"]);
+    tab.wait_for("document.querySelector('.message.high')?.checkVisibility()");
+    tab.click("#chart-tabs button");
+    tab.expect(&is_shown("chart"), true);
+
     tab.click("#chart-tabs button:last-child");
     tab.wait_for(&has("sensor", "21,5 °C"));
     tab.expect(&is_shown("chart"), false);

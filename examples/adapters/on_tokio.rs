@@ -1,6 +1,7 @@
 //! A Mles server on tokio, with peers and bridges. It keeps its history in the file `MLES_SAVED`.
 
 use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
@@ -88,6 +89,7 @@ async fn main() -> Result<()> {
 fn replace(file: &str, content: &[u8]) -> io::Result<()> {
     let temporary = format!("{file}.new");
     let mut new = fs::File::create(&temporary)?;
+    new.set_permissions(fs::Permissions::from_mode(0o600))?;
     new.write_all(content)?;
     new.sync_all()?;
     fs::rename(temporary, file)

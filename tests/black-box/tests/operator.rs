@@ -146,7 +146,7 @@ fn the_operator_is_offered_new_channels_and_gains_nothing(binary: &Binary) {
     let home = Home::new(binary, "");
     home.run("invite helper --channel house.* --moderate");
     home.run("invite grafana --channel alerts,house.pump,jobs.* --write");
-    home.run("invite bob --channel family,aBcDeFgHiJkLmNoPqRsTuV");
+    home.run("invite bob --channel family,pZhxyBw61LxBTgUD508ZWw");
     home.run("grant bob --channel kids");
 
     let keys = home.keys();
@@ -221,11 +221,21 @@ fn every_command_finds_the_server_by_its_settings(binary: &Binary) {
     home.start(&format!("kick alice --config {config}"))
         .wait()
         .assert_code(1);
+
+    let copy = home
+        .folder
+        .file("mles/copy.toml", fs::read(&config).unwrap());
+    let _same_port = home.serve();
+    home.start(&format!("erase --channel a --yes --config {copy}"))
+        .wait()
+        .assert_code(2);
 }
 
 fn the_check_covers_the_file_of_the_setup(binary: &Binary) {
     let home = Home::new(binary, "");
     home.run("--check-config");
     home.folder.file("mles/mles.toml", "backups = '/mnt'");
-    home.start("--check-config").wait().assert_error("backups");
+    let checked = home.start("--check-config").wait();
+    checked.assert_code(2);
+    assert!(checked.stderr.concat().contains("backups: no such setting"));
 }

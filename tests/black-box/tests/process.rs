@@ -81,8 +81,8 @@ fn help_and_version(binary: &Binary) {
     }
     for (flag, part) in [
         ("--help", "--listen"),
-        ("-h", "  setup   Set up a closed server; also invite"),
-        ("help", "  setup   Set up a closed server; also invite"),
+        ("-h", "  setup        Set up a closed server"),
+        ("help", "  setup        Set up a closed server"),
         ("--version", &*version),
         ("-V", &version),
     ] {

@@ -232,7 +232,7 @@ fn a_start_without_the_configuration_warns(binary: &Binary) {
     server.wait_for_warning(&["requires no key", &option]);
     let variables = [("XDG_DATA_HOME", home.path().to_str().unwrap())];
     let notes = run(binary, "--check-config", &variables).stderr.concat();
-    assert!(notes.contains("checks only the defaults"), "{notes}");
+    assert!(notes.contains("the settings from mles setup"), "{notes}");
 }
 
 fn a_container_publishes_the_port_of_the_link(binary: &Binary) {

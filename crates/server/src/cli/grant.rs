@@ -113,7 +113,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
     let from = given.from.map(|text| invite::from(unquoted(&text), now));
     let (settings, _) = settings_for_keys(given.config, given.keys, env)?;
     Ok(GrantCommand {
-        server: given.server.resolve_with(&settings, env),
+        server: given.server.choose_by(&settings, env),
         file: settings
             .config
             .keys
@@ -171,6 +171,20 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
             "{}",
             one_line(&Line(rule.clone()).explain(now))
         );
+        // Such a key gets the name of each new channel, which must not outlast its `*` unnoticed.
+        let loses_all = command.removes
+            && command
+                .grant
+                .channels
+                .iter()
+                .any(|pattern| text_of(pattern) == "*");
+        if loses_all && rule.may_moderate {
+            say(&format!(
+                "warning: {} still moderates these channels, some of which invitations may have added: remove the \
+                 unwanted ones, too",
+                one_line(&rule.who)
+            ));
+        }
         if !command.removes {
             rule.channels.clone_from(&command.grant.channels);
             let advice =

@@ -14,6 +14,7 @@ use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
+use super::setup::installation::running_server;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
@@ -67,6 +68,8 @@ pub struct InviteCommand {
     /// Says that the address in the link is out of date.
     warning: Option<String>,
     trust: TrustOptions,
+    /// The running server that has read the settings.
+    server: Option<Location>,
 }
 
 /// The arguments of `mles invite --replace`.
@@ -131,7 +134,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
     let replace = given.replace.then(|| KeysToReplace {
         line: given.line,
-        server: given.server.resolve_with(&settings, env),
+        server: given.server.choose_by(&settings, env),
     });
     let config = &settings.config;
     let is_default_address =
@@ -163,6 +166,11 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         show,
         replace,
         trust: TrustOptions::of(&settings, given.url.is_some(), env),
+        server: settings
+            .file
+            .as_ref()
+            .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env))
+            .map(|server| Location::Socket(server.socket().to_owned())),
         warning: former_address_warning(&settings)
             .filter(|_| given.url.is_none())
             .map(|warning| format!("warning: {warning}")),

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use mles_common::io::file::NamedFile;
 use mles_sansio::alert::{Fields, Priority};
 
@@ -102,10 +102,19 @@ pub(super) struct Pub {
 /// Lets the last argument be a reading such as `-3,5 °C`, because no option is a digit.
 fn with_negative_reading(args: Arguments) -> impl Iterator<Item = OsString> {
     let mut words = Vec::from_iter(args);
-    let is_option = |word: &OsString| word.as_encoded_bytes().starts_with(b"-");
+    let command = Pub::command();
+    let takes_value = |word: &OsString| {
+        let mut options = command.get_arguments();
+        options.any(|option| {
+            let long = option.get_long().map(|name| format!("--{name}"));
+            let short = option.get_short().map(|letter| format!("-{letter}"));
+            option.get_action().takes_values()
+                && long.iter().chain(&short).any(|name| word == &**name)
+        })
+    };
     if let [.., before, last] = &words[..]
         && matches!(last.as_encoded_bytes(), [b'-', b'0'..=b'9', ..])
-        && !is_option(before)
+        && !takes_value(before)
         && !words.contains(&"--".into())
     {
         words.insert(words.len() - 1, "--".into());

@@ -39,7 +39,7 @@ pub(crate) struct Check {
 
 impl Check {
     /// Takes each setting of the server from the first layer that has it.
-    pub(crate) fn of_server(options: &ArgMatches, env: Env<'_>) -> Check {
+    pub(crate) fn of_server(options: &ArgMatches, env: Env<'_>, omitted: &[&str]) -> Check {
         let mut check = Check::default();
         check.add(CONFIG.key, texts(options, CONFIG.key), env);
         let mut document = Document::default();
@@ -51,7 +51,8 @@ impl Check {
             }
         }
         for setting in settings::all() {
-            check.add_layer(setting, |name| document.take(name));
+            let is_omitted = omitted.contains(&setting.key);
+            check.add_layer(setting, |name| document.take(name).filter(|_| !is_omitted));
             if setting.key == "history-file" {
                 check.written_history_file = check.given(setting.key).cloned();
             }

@@ -71,7 +71,17 @@ impl Settings {
         env: &dyn Fn(&str) -> Option<OsString>,
         look: &dyn Fn(&Config) -> Vec<Obstacle>,
     ) -> Result<Settings, Exit> {
-        let (settings, mut check, only_checks) = Settings::read(args, env)?;
+        Self::load_without(&[], args, env, look)
+    }
+
+    /// The same as if the configuration file lacked the `omitted` settings.
+    pub(crate) fn load_without(
+        omitted: &[&str],
+        args: impl Iterator<Item = OsString>,
+        env: Env<'_>,
+        look: &dyn Fn(&Config) -> Vec<Obstacle>,
+    ) -> Result<Settings, Exit> {
+        let (settings, mut check, only_checks) = Settings::read_without(omitted, args, env)?;
         if cfg!(not(feature = "history")) {
             let what = "SQLite, which this program was built without: remove the setting, or build the program with \
                         the feature history";
@@ -104,8 +114,16 @@ impl Settings {
         args: impl Iterator<Item = OsString>,
         env: Env<'_>,
     ) -> Result<(Settings, Check, bool), Exit> {
+        Self::read_without(&[], args, env)
+    }
+
+    fn read_without(
+        omitted: &[&str],
+        args: impl Iterator<Item = OsString>,
+        env: Env<'_>,
+    ) -> Result<(Settings, Check, bool), Exit> {
         let options = cli::read(args)?;
-        let mut check = Check::of_server(&options, env);
+        let mut check = Check::of_server(&options, env, omitted);
         let memory = check.optional_number("memory");
         let budgets = memory.and_then(|memory| check.fit_into(memory));
         let certificates = check.certificates();

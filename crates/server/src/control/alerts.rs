@@ -58,6 +58,11 @@ pub(crate) fn start(operator: &Arc<Operator>) -> Result<Option<Trigger>, String>
 
 /// Tells apart the servers that share a channel. It stays the same across restarts.
 pub(super) fn server_tag(settings: &Settings) -> String {
+    // A lone server also recognizes its alerts after a move.
+    if !settings.config.peering.is_on() {
+        return "server".to_owned();
+    }
+
     let machine = std::fs::read("/etc/machine-id").unwrap_or_default();
     let history_file = settings.config.history_file.as_ref();
     let history_file = history_file.and_then(|file| std::path::absolute(file).ok());

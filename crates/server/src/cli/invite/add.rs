@@ -35,8 +35,12 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
         key_file::offer_to_operator((&before, after), &line.0.channels, shared_key);
     locked.write(&after)?;
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
+
+    // The link must work as soon as it is printed. Any server that can't be asked notices the change by itself.
+    if let Some(server) = &command.server {
+        key_file::confirm(server, &locked);
+    }
     drop(locked);
-    // So that the link works as soon as it is printed.
     std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
     if let Err(error) = print_link(link) {
         // The first error is reported.

@@ -126,7 +126,7 @@ pub(super) fn add(
             path.display()
         ))
     };
-    let retire = |draft: &mut Draft<'_>, key: &str| {
+    let retire = |draft: &mut Draft<'_>, key: &'static str| {
         if !may_change {
             return Err(error(format!(
                 "the setting {key} does not match DOMAIN: omit DOMAIN, or add --change-address"
@@ -152,22 +152,17 @@ pub(super) fn add(
         ));
     }
     let names = banner::host_names(&settings.config, Vec::new);
-    match certificate {
-        Some("tls-cert") => {}
-        Some(_)
-            if names
-                .iter()
-                .any(|name| name.eq_ignore_ascii_case(&target.host)) => {}
-        Some(former) if names.len() == 1 => {
-            retire(draft, former)?;
-            let key = if target.is_public() {
-                "domains"
-            } else {
-                "tls-self-signed"
-            };
-            draft.add(key, &target.host, "The address in the certificate.");
-        }
+    let has_name = names
+        .iter()
+        .any(|name| name.eq_ignore_ascii_case(&target.host));
+    let certificate = match certificate {
+        Some(key) if key == "tls-cert" || has_name => Some(key),
+        Some(key) if names.len() == 1 => retire(draft, key).map(|()| None)?,
         Some(key) => return Err(conflict(key)),
+        None => None,
+    };
+    match certificate {
+        Some(_) => {}
         None if target.is_this_machine() && !is_container => {}
         None if target.is_public() => draft.add(
             "domains",

@@ -27,6 +27,8 @@ pub(in crate::cli) struct Draft<'a> {
     /// The content to which the settings are appended.
     kept: Vec<u8>,
     written: Document,
+    /// The settings that have become comments.
+    retired: Vec<&'static str>,
     added: Vec<Addition>,
     env: Env<'a>,
 }
@@ -56,6 +58,7 @@ impl<'a> Draft<'a> {
             written: Document::parse(&text::decode(&before), path),
             kept: before.clone(),
             before,
+            retired: Vec::new(),
             added: Vec::new(),
             env,
         })
@@ -67,9 +70,9 @@ impl<'a> Draft<'a> {
             || (self.env)(&settings::get(key).variable()).is_some_and(|value| !value.is_empty())
     }
 
-    /// Turns a setting into a comment, after which the caller must add its new value. Fails if the setting has several
-    /// lines, or comes from a variable.
-    pub(super) fn comment_out(&mut self, key: &str) -> Option<()> {
+    /// Turns a setting into a comment. Fails if the setting has several lines, or comes from a variable.
+    pub(super) fn comment_out(&mut self, key: &'static str) -> Option<()> {
+        self.retired.push(key);
         self.kept = encoded_text::map_lines(&self.kept, |line| {
             Document::parse(text::decode(line).trim_ascii_end(), &self.path)
                 .contains(key)
@@ -198,7 +201,7 @@ impl<'a> Draft<'a> {
             }
         }
         let env = |name: &str| (self.env)(name).filter(|_| name != "MLES_CONFIG");
-        Settings::load(args.into_iter(), &env, &|_| Vec::new())
+        Settings::load_without(&self.retired, args.into_iter(), &env, &|_| Vec::new())
     }
 
     pub(super) fn added_keys(&self) -> Vec<&'static str> {

@@ -67,18 +67,24 @@ impl RunningServer {
         Ok(match (&servers[..], of_settings) {
             ([server], _) => Location::Socket(server.socket().to_owned()),
             (_, Some(socket)) if is_required => socket,
-            (_, None) if is_required => Location::Search {
-                directories: directories.clone(),
-                port: settings
-                    .config
-                    .listen
-                    .addresses()
-                    .first()
-                    .map(SocketAddr::port),
-            },
+            (_, None) if is_required => unused_port(directories.clone(), &settings)?,
             (_, Some(_) | None) => usual,
         })
     }
+}
+
+/// Where a stopped server would be, so that the command reports its absence.
+fn unused_port(directories: Vec<PathBuf>, settings: &Settings) -> Result<Location, Exit> {
+    let addresses = settings.config.listen.addresses();
+    let port = addresses.first().map(SocketAddr::port);
+    let location = Location::Search { directories, port };
+    if Client::find_all(&location).is_empty() {
+        return Ok(location);
+    }
+
+    Err(Exit::mistakes(&[
+        "--config: the server on this file's port uses other settings: to choose that server, give --port".to_owned(),
+    ]))
 }
 
 /// Whether a running server has read this configuration file.
@@ -100,6 +106,21 @@ impl ServerLocation {
             self.control.clone_from(&settings.control);
         }
         self.resolve(env)
+    }
+
+    /// The same, but among several servers it chooses the one that has read these settings.
+    pub(crate) fn choose_by(self, settings: &Settings, env: Env<'_>) -> Location {
+        let location = self.resolve_with(settings, env);
+        let mut servers = Client::find_all(&location);
+        let Some(file) = settings.file.as_ref().filter(|_| servers.len() > 1) else {
+            return location;
+        };
+
+        servers.retain(|server| uses_file(server, file));
+        match &servers[..] {
+            [server] => Location::Socket(server.socket().to_owned()),
+            _ => location,
+        }
     }
 
     pub(crate) fn resolve(self, env: &dyn Fn(&str) -> Option<OsString>) -> Location {

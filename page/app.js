@@ -75,6 +75,9 @@ function show(channel, opensList = false) {
   visible = isListOpen && NARROW.matches ? null : current;
   body.dataset.view = current === null ? 'join' : 'chat';
   body.classList.toggle('list-open', isListOpen);
+  const isListAlone = isListOpen && NARROW.matches;
+  $('side').setAttribute('role', isListAlone ? 'main' : 'none');
+  $('channels-title').setAttribute('aria-level', isListAlone ? 1 : 2);
   $('join').classList.remove('private');
   secrets.page?.closeForm();
   if (current !== null) {

@@ -53,18 +53,18 @@ pub(super) fn readings_become_a_chart(binary: &Binary) {
     publish(&server, (0..1500).map(|_| "1e1 °C"));
     publish(&server, ["21,5 °C"]);
     join(&tab, &server, "alice", "");
-    wait_for_charts(&tab, "Value=21.5~°C");
+    wait_for_charts(&tab, "Reading=21.5~°C");
     tab.wait_for("document.querySelector('.chart-notes').textContent.includes('left out: 1.')");
 
     // The oldest value is only in the archive.
     tab.type_into(".plot", LEFT);
-    wait_for_charts(&tab, "Value=10~°C");
+    wait_for_charts(&tab, "Reading=10~°C");
     tab.type_into(".plot", HOME);
-    wait_for_charts(&tab, "Value=-3.5~°C");
+    wait_for_charts(&tab, "Reading=-3.5~°C");
     tab.run("document.activeElement.blur()");
 
     publish(&server, [r#"{"<b>rpm</b>":1200,"state":"on"}"#]);
-    wait_for_charts(&tab, "Value=21.5~°C; <b>rpm</b>=1,200");
+    wait_for_charts(&tab, "Reading=21.5~°C; <b>rpm</b>=1,200");
 
     publish(&server, ["Too hot (priority high)"]);
     tab.wait_for("document.querySelector('.message.high')?.checkVisibility()");
@@ -88,7 +88,7 @@ pub(super) fn a_conversation_of_numbers_loads_no_chart(binary: &Binary) {
 
     add(&tab, "shed");
     server.join("sensor", "shed").send_and_settle("4");
-    wait_for_charts(&tab, "Value=4");
+    wait_for_charts(&tab, "Reading=4");
     tab.expect(HAS_CODE, true);
 
     pick(&tab, "example");
@@ -108,10 +108,10 @@ pub(super) fn a_private_channel_has_a_chart(binary: &Binary) {
     publish("55%");
     follow_link(&tab, &server, "");
     enter_as(&tab, "alice");
-    wait_for_charts(&tab, "Value=55~%");
+    wait_for_charts(&tab, "Reading=55~%");
 
     publish("56%");
-    wait_for_charts(&tab, "Value=56~%");
+    wait_for_charts(&tab, "Reading=56~%");
     assert_clean(&tab, &[]);
 }
 

@@ -37,6 +37,9 @@ _mles() {
             mles,invite)
                 cmd="mles__subcmd__invite"
                 ;;
+            mles,keys)
+                cmd="mles__subcmd__keys"
+                ;;
             mles,kick)
                 cmd="mles__subcmd__kick"
                 ;;
@@ -60,6 +63,9 @@ _mles() {
                 ;;
             mles,secret)
                 cmd="mles__subcmd__secret"
+                ;;
+            mles,serve)
+                cmd="mles__subcmd__serve"
                 ;;
             mles,setup)
                 cmd="mles__subcmd__setup"
@@ -100,6 +106,9 @@ _mles() {
             mles__subcmd__help,invite)
                 cmd="mles__subcmd__help__subcmd__invite"
                 ;;
+            mles__subcmd__help,keys)
+                cmd="mles__subcmd__help__subcmd__keys"
+                ;;
             mles__subcmd__help,kick)
                 cmd="mles__subcmd__help__subcmd__kick"
                 ;;
@@ -123,6 +132,9 @@ _mles() {
                 ;;
             mles__subcmd__help,secret)
                 cmd="mles__subcmd__help__subcmd__secret"
+                ;;
+            mles__subcmd__help,serve)
+                cmd="mles__subcmd__help__subcmd__serve"
                 ;;
             mles__subcmd__help,setup)
                 cmd="mles__subcmd__help__subcmd__setup"
@@ -149,7 +161,7 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --shared-key-file --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --backup --replica --replicas --replica-invitation --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --metrics --control --version --config --check-config --check-restart --help talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --shared-key-file --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --backup --replica --replicas --replica-invitation --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control --version --config --check-config --check-restart --help setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -479,6 +491,10 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --problem-channel)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --metrics)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -529,12 +545,16 @@ _mles() {
             return 0
             ;;
         mles__subcmd__channels)
-            opts="-p -h --json --port --control --help"
+            opts="-p -h --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -555,7 +575,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__erase)
-            opts="-c -y -p -h --name --channel --id --since --before --no-rewrite --rewrite-only --address --yes --json --port --control --help"
+            opts="-c -y -p -h --name --channel --id --since --before --no-rewrite --rewrite-only --address --yes --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -586,6 +606,10 @@ _mles() {
                     return 0
                     ;;
                 --address)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -659,7 +683,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help)
-            opts="talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help"
+            opts="setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -757,6 +781,20 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help__subcmd__invite)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        mles__subcmd__help__subcmd__keys)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -869,6 +907,20 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help__subcmd__secret)
+            opts=""
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        mles__subcmd__help__subcmd__serve)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -1066,8 +1118,30 @@ _mles() {
             COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
             return 0
             ;;
+        mles__subcmd__keys)
+            opts="-h --json --config --keys --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keys)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
         mles__subcmd__kick)
-            opts="-c -p -h --name --address --channel --for --lift --json --port --control --help"
+            opts="-c -p -h --name --address --channel --for --lift --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1093,6 +1167,10 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -1113,7 +1191,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__messages)
-            opts="-c -p -h --name --channel --last --json --port --control --help"
+            opts="-c -p -h --name --channel --last --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1132,6 +1210,10 @@ _mles() {
                     return 0
                     ;;
                 --last)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1267,12 +1349,16 @@ _mles() {
             return 0
             ;;
         mles__subcmd__restart)
-            opts="-p -h --check --json --port --control --help"
+            opts="-p -h --check --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -1311,7 +1397,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__revoke)
-            opts="-p -h --line --config --keys --json --port --control --help"
+            opts="-p -h --line --keys --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1321,11 +1407,11 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
-                --config)
+                --keys)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
-                --keys)
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1360,6 +1446,24 @@ _mles() {
                     return 0
                     ;;
                 --secret-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                *)
+                    COMPREPLY=()
+                    ;;
+            esac
+            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+            return 0
+            ;;
+        mles__subcmd__serve)
+            opts="-h --config --help"
+            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
+                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
+                return 0
+            fi
+            case "${prev}" in
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1405,12 +1509,16 @@ _mles() {
             return 0
             ;;
         mles__subcmd__status)
-            opts="-p -h --json --port --control --help"
+            opts="-p -h --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -1551,12 +1659,16 @@ _mles() {
             return 0
             ;;
         mles__subcmd__trust__subcmd__clock)
-            opts="-y -p -h --yes --json --port --control --help"
+            opts="-y -p -h --yes --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
+                --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --port)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -1577,7 +1689,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__who)
-            opts="-c -p -h --name --address --channel --json --port --control --help"
+            opts="-c -p -h --name --address --channel --json --config --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1596,6 +1708,10 @@ _mles() {
                     return 0
                     ;;
                 -c)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -1,6 +1,6 @@
 # Print an optspec for argparse to handle cmd's options that are independent of any subcommand.
 function __fish_mles_global_optspecs
-    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= shared-key-file= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= backup= replica= replicas= replica-invitation= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= memory= max-sessions= f/max-pending-connections= filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= metrics= control= V/version config= check-config check-restart h/help
+    string join \n listen= p/port= tls-cert= tls-key= d/domains= tls-self-signed= public-url= shared-key-file= key-file= keys= private-channels= e/email= c/cache= s/staging= acme-directory= acme-ca= acme-profile= acme-eab-kid= acme-eab-key-file= w/wwwroot= C/compression-cache= cors= web-header= P/proxy= r/redirect= redirect-port= listen-plain= trusted-proxy= l/limit= history-channel-bytes= history-bytes= history-file= keep= keep-bytes= backup= replica= replicas= replica-invitation= archive-server= max-message= outbox= replay-timeout= handshake-timeout= header-timeout= ping-interval= probe-timeout= stop-timeout= memory= max-sessions= f/max-pending-connections= filelimit= rate-limit= per-ip-limit= send-rate= threads= backbone= peer= peers-file= peers-url= peers-url-interval= peer-key-file= open-peering= peer-ca= peer-fingerprint= bridge= push-service= ntfy= expect= alarm-channel= log-format= problem-channel= metrics= control= V/version config= check-config check-restart h/help
 end
 
 function __fish_mles_needs_command
@@ -94,6 +94,7 @@ complete -c mles -n "__fish_mles_needs_command" -l ntfy -d 'Serve the HTTP API o
 complete -c mles -n "__fish_mles_needs_command" -l expect -d 'Publish an alarm if a channel has no message for this time' -r
 complete -c mles -n "__fish_mles_needs_command" -l alarm-channel -d 'Channel that receives the alarms of --expect' -r
 complete -c mles -n "__fish_mles_needs_command" -l log-format -d 'Format of the log' -r
+complete -c mles -n "__fish_mles_needs_command" -l problem-channel -d 'Channel on which the server publishes each lasting problem of mles status as an alert' -r
 complete -c mles -n "__fish_mles_needs_command" -l metrics -d 'Address on which the server provides Prometheus metrics, over plain HTTP at /metrics' -r
 complete -c mles -n "__fish_mles_needs_command" -l control -d 'Unix socket through which commands such as mles status reach the running server' -r
 complete -c mles -n "__fish_mles_needs_command" -l config -d 'Read settings from a TOML file' -r
@@ -101,27 +102,86 @@ complete -c mles -n "__fish_mles_needs_command" -s V -l version -d 'Print versio
 complete -c mles -n "__fish_mles_needs_command" -l check-config -d 'Check the configuration and exit'
 complete -c mles -n "__fish_mles_needs_command" -l check-restart -d 'Check whether this program can replace the running server, and exit'
 complete -c mles -n "__fish_mles_needs_command" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_needs_command" -f -a "setup" -d 'Set up a closed server'
+complete -c mles -n "__fish_mles_needs_command" -f -a "serve" -d 'Start the server that mles setup has made'
+complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_needs_command" -f -a "restart" -d 'Restart the server without closing its port'
+complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_needs_command" -f -a "keys" -d 'List who has access'
+complete -c mles -n "__fish_mles_needs_command" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
+complete -c mles -n "__fish_mles_needs_command" -f -a "revoke" -d 'Revoke the keys of a person or a device'
 complete -c mles -n "__fish_mles_needs_command" -f -a "talk" -d 'Chat on a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "pub" -d 'Publish to a channel'
 complete -c mles -n "__fish_mles_needs_command" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_needs_command" -f -a "setup" -d 'Set up a closed server'
-complete -c mles -n "__fish_mles_needs_command" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_needs_command" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
 complete -c mles -n "__fish_mles_needs_command" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_needs_command" -f -a "backup" -d 'Save settings, keys and messages'
-complete -c mles -n "__fish_mles_needs_command" -f -a "restore" -d 'Bring a server back from a backup'
-complete -c mles -n "__fish_mles_needs_command" -f -a "replica" -d 'Add or remove a replica, which is a continuous backup on another machine'
-complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
-complete -c mles -n "__fish_mles_needs_command" -f -a "status" -d 'Check the running server'
 complete -c mles -n "__fish_mles_needs_command" -f -a "who" -d 'List the connected clients'
 complete -c mles -n "__fish_mles_needs_command" -f -a "channels" -d 'List the channels in the server\'s memory'
 complete -c mles -n "__fish_mles_needs_command" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
 complete -c mles -n "__fish_mles_needs_command" -f -a "kick" -d 'Disconnect clients for a while'
-complete -c mles -n "__fish_mles_needs_command" -f -a "revoke" -d 'Revoke the keys of a person or a device'
-complete -c mles -n "__fish_mles_needs_command" -f -a "restart" -d 'Restart the server without closing its port'
-complete -c mles -n "__fish_mles_needs_command" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
 complete -c mles -n "__fish_mles_needs_command" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_needs_command" -f -a "backup" -d 'Save settings, keys and messages'
+complete -c mles -n "__fish_mles_needs_command" -f -a "restore" -d 'Bring a server back from a backup'
+complete -c mles -n "__fish_mles_needs_command" -f -a "replica" -d 'Add or remove a replica, which is a continuous backup on another machine'
+complete -c mles -n "__fish_mles_needs_command" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
+complete -c mles -n "__fish_mles_needs_command" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
 complete -c mles -n "__fish_mles_needs_command" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand setup" -s u -l name -d 'Your name in the chat' -r
+complete -c mles -n "__fish_mles_using_subcommand setup" -s c -l channel -d 'Channel that your link opens' -r
+complete -c mles -n "__fish_mles_using_subcommand setup" -l config -d 'Configuration file to write. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand setup" -l change-address -d 'Replace the address of an existing server with DOMAIN. All keys stay valid, but users need links with the new address. Without --name, the first moderator\'s link is printed.'
+complete -c mles -n "__fish_mles_using_subcommand setup" -l replica -d 'Set up a replica of another server instead. Paste the invitation from mles replica add when the command asks for it, or give it on stdin. The other server must be running.'
+complete -c mles -n "__fish_mles_using_subcommand setup" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand serve" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand serve" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand status" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand status" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand status" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand status" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand status" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand restart" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand restart" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand restart" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand restart" -l check -d 'Only run the check'
+complete -c mles -n "__fish_mles_using_subcommand restart" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand restart" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens each named channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l line -d 'Replace only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page for this link. To set it for all links, use the setting public-url' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
+complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand keys" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand keys" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand keys" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand keys" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s c -l channel -d 'Channel or pattern, as for mles invite. For several, repeat the option or use commas' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l from -d 'Hide the older messages of these channels from the keys. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l line -d 'Change only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand grant" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand grant" -l remove -d 'Take the channels away, and close the keys\' sessions on them'
+complete -c mles -n "__fish_mles_using_subcommand grant" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l line -d 'Revoke only the key on this line of the key file' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand revoke" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand revoke" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand revoke" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand talk" -s c -l channel -d 'Channel to join' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
@@ -173,42 +233,54 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l json -d 'Print one JSO
 complete -c mles -n "__fish_mles_using_subcommand sub" -l names -d 'With --json: move the sender\'s name from the payload ("alice: hello") to "name"'
 complete -c mles -n "__fish_mles_using_subcommand sub" -l live -d 'Skip the history. If the server does not mark the end of the history, mles sub treats the first short pause as the end.'
 complete -c mles -n "__fish_mles_using_subcommand sub" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand setup" -s u -l name -d 'Your name in the chat' -r
-complete -c mles -n "__fish_mles_using_subcommand setup" -s c -l channel -d 'Channel that your link opens' -r
-complete -c mles -n "__fish_mles_using_subcommand setup" -l config -d 'Configuration file to write. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml if it exists, or else ~/.local/share/mles/mles.toml]' -r -F
-complete -c mles -n "__fish_mles_using_subcommand setup" -l change-address -d 'Replace the address of an existing server with DOMAIN. All keys stay valid, but users need links with the new address. Without --name, the first moderator\'s link is printed.'
-complete -c mles -n "__fish_mles_using_subcommand setup" -l replica -d 'Set up a replica of another server instead. Paste the invitation from mles replica add when the command asks for it, or give it on stdin. The other server must be running.'
-complete -c mles -n "__fish_mles_using_subcommand setup" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Channel that the key gives access to. For several channels, repeat the option or use commas. The link opens each named channel. \'house.*\' matches every channel that starts with "house.", and \'*\' matches all channels. In a name, write a comma as %2C and % as %25.' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l line -d 'Replace only the key on this line of the key file' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l url -d 'Address of the chat page for this link. To set it for all links, use the setting public-url' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
-complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand grant" -s c -l channel -d 'Channel or pattern, as for mles invite. For several, repeat the option or use commas' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -l from -d 'Hide the older messages of these channels from the keys. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -l line -d 'Change only the key on this line of the key file' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand grant" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand grant" -l remove -d 'Take the channels away, and close the keys\' sessions on them'
-complete -c mles -n "__fish_mles_using_subcommand grant" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand secret" -l title -d 'Title of the channel. The title is part of the link, and is never sent to the server' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -l secret-file -d 'Read the secret from this file instead of creating a new secret' -r
 complete -c mles -n "__fish_mles_using_subcommand secret" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand who" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -s c -l channel -d 'Select clients on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand who" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand who" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand who" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand who" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand channels" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand channels" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand channels" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand channels" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand channels" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand messages" -l name -d 'Select messages that were sent under this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -s c -l channel -d 'The channel whose messages are listed' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -l last -d 'The number of messages, at most 1000' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand messages" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand messages" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand messages" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand messages" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand kick" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -s c -l channel -d 'Select clients on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l for -d 'Block the clients for this time, such as 30s, 2h or 7d. With 0, only close their sessions' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand kick" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand kick" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand kick" -l lift -d 'End the blocks that have all given conditions. Without conditions, end all blocks'
+complete -c mles -n "__fish_mles_using_subcommand kick" -l json -d 'Print one JSON object per line'
+complete -c mles -n "__fish_mles_using_subcommand kick" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, and its edits. This option requires --channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l before -d 'Select messages that are older than this time, which is written as for --since' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
+complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand erase" -l no-rewrite -d 'Do not rewrite the history file. This is faster and needs little disk space, but the file does not shrink, and deleted text can remain in it'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l rewrite-only -d 'Delete no message, but rewrite the history file. This removes the text of messages that were deleted or have expired earlier'
+complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
+complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
+complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand backup" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: that of the running server, /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
 complete -c mles -n "__fish_mles_using_subcommand backup" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand backup" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
@@ -230,85 +302,32 @@ complete -c mles -n "__fish_mles_using_subcommand history" -l forget -d 'Delete 
 complete -c mles -n "__fish_mles_using_subcommand history" -l backup -d 'Copy the whole history to this new file, which only you can read. The copy gets this name when it is complete and verified' -r -F
 complete -c mles -n "__fish_mles_using_subcommand history" -l check -d 'Verify the file or backup, with every message and payload file. The exit status is 1 if anything is damaged or missing'
 complete -c mles -n "__fish_mles_using_subcommand history" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand status" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand status" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand status" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand status" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand who" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
-complete -c mles -n "__fish_mles_using_subcommand who" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
-complete -c mles -n "__fish_mles_using_subcommand who" -s c -l channel -d 'Select clients on this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand who" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand who" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand who" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand who" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand channels" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand channels" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand channels" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand channels" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand messages" -l name -d 'Select messages that were sent under this name. Codes such as \\u{200b} are accepted' -r
-complete -c mles -n "__fish_mles_using_subcommand messages" -s c -l channel -d 'The channel whose messages are listed' -r
-complete -c mles -n "__fish_mles_using_subcommand messages" -l last -d 'The number of messages, at most 1000' -r
-complete -c mles -n "__fish_mles_using_subcommand messages" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand messages" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand messages" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand messages" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand kick" -l name -d 'Select clients with this name. Codes such as \\u{200b} are accepted' -r
-complete -c mles -n "__fish_mles_using_subcommand kick" -l address -d 'Select clients with this IP address, or in a network such as 2001:db8::/64' -r
-complete -c mles -n "__fish_mles_using_subcommand kick" -s c -l channel -d 'Select clients on this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand kick" -l for -d 'Block the clients for this time, such as 30s, 2h or 7d. With 0, only close their sessions' -r
-complete -c mles -n "__fish_mles_using_subcommand kick" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand kick" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand kick" -l lift -d 'End the blocks that have all given conditions. Without conditions, end all blocks'
-complete -c mles -n "__fish_mles_using_subcommand kick" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand kick" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l line -d 'Revoke only the key on this line of the key file' -r
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l config -d 'The server\'s configuration file, which names the key file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
-complete -c mles -n "__fish_mles_using_subcommand revoke" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand revoke" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand revoke" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand restart" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand restart" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand restart" -l check -d 'Only run the check'
-complete -c mles -n "__fish_mles_using_subcommand restart" -l json -d 'Print one JSON object per line'
-complete -c mles -n "__fish_mles_using_subcommand restart" -s h -l help -d 'Print help (see more with \'--help\')'
+complete -c mles -n "__fish_mles_using_subcommand trust-clock" -l config -d 'The server\'s configuration file. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml]' -r -F
 complete -c mles -n "__fish_mles_using_subcommand trust-clock" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand trust-clock" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
 complete -c mles -n "__fish_mles_using_subcommand trust-clock" -s y -l yes -d 'Do not ask for confirmation'
 complete -c mles -n "__fish_mles_using_subcommand trust-clock" -l json -d 'Print one JSON object per line'
 complete -c mles -n "__fish_mles_using_subcommand trust-clock" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, and its edits. This option requires --channel' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l before -d 'Select messages that are older than this time, which is written as for --since' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -s p -l port -d 'Use the server on this port, if several servers are running' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
-complete -c mles -n "__fish_mles_using_subcommand erase" -l no-rewrite -d 'Do not rewrite the history file. This is faster and needs little disk space, but the file does not shrink, and deleted text can remain in it'
-complete -c mles -n "__fish_mles_using_subcommand erase" -l rewrite-only -d 'Delete no message, but rewrite the history file. This removes the text of messages that were deleted or have expired earlier'
-complete -c mles -n "__fish_mles_using_subcommand erase" -s y -l yes -d 'Do not ask for confirmation'
-complete -c mles -n "__fish_mles_using_subcommand erase" -l json -d 'Print the result as a JSON object'
-complete -c mles -n "__fish_mles_using_subcommand erase" -s h -l help -d 'Print help (see more with \'--help\')'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "talk" -d 'Chat on a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "pub" -d 'Publish to a channel'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "setup" -d 'Set up a closed server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "invite" -d 'Invite a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "secret" -d 'Create a private channel and print its link'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "backup" -d 'Save settings, keys and messages'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "restore" -d 'Bring a server back from a backup'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "replica" -d 'Add or remove a replica, which is a continuous backup on another machine'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "status" -d 'Check the running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "who" -d 'List the connected clients'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "channels" -d 'List the channels in the server\'s memory'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "kick" -d 'Disconnect clients for a while'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "restart" -d 'Restart the server without closing its port'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "erase" -d 'Delete messages on a running server'
-complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from talk pub sub setup invite grant secret backup restore replica history status who channels messages kick revoke restart trust-clock erase help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "setup" -d 'Set up a closed server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "serve" -d 'Start the server that mles setup has made'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "status" -d 'Check the running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "restart" -d 'Restart the server without closing its port'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "invite" -d 'Invite a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "keys" -d 'List who has access'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "grant" -d 'Add channels to existing keys, or take channels away'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "revoke" -d 'Revoke the keys of a person or a device'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "talk" -d 'Chat on a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "pub" -d 'Publish to a channel'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "sub" -d 'Subscribe to a channel and print its messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "secret" -d 'Create a private channel and print its link'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "who" -d 'List the connected clients'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "channels" -d 'List the channels in the server\'s memory'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "messages" -d 'List a channel\'s latest messages, each with the key that sent it'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "kick" -d 'Disconnect clients for a while'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "erase" -d 'Delete messages on a running server'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "backup" -d 'Save settings, keys and messages'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "restore" -d 'Bring a server back from a backup'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "replica" -d 'Add or remove a replica, which is a continuous backup on another machine'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "history" -d 'List, export, delete, back up or verify channels in a history file'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "trust-clock" -d 'Confirm that the server\'s clock is right'
+complete -c mles -n "__fish_mles_using_subcommand help; and not __fish_seen_subcommand_from setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help" -f -a "help" -d 'Print this message or the help of the given subcommand(s)'

@@ -130,6 +130,7 @@ struct Ends {
     up: Flow,
     down: Flow,
     is_open: bool,
+    has_client_failed: bool,
     /// Whether damage or a close excuses a loss.
     is_disturbed: bool,
 }
@@ -181,6 +182,7 @@ impl Ends {
             up: Flow::default(),
             down: Flow::default(),
             is_open: false,
+            has_client_failed: false,
             is_disturbed: false,
         }
     }
@@ -289,10 +291,12 @@ impl Ends {
 
         let records = std::mem::take(&mut self.wire.to_client);
         let mut rest = &records[..];
+        // rustls does not expect more input after an error.
         while !rest.is_empty()
+            && !self.has_client_failed
             && self.client.read_tls(&mut rest).is_ok_and(|count| count > 0)
-            && self.client.process_new_packets().is_ok()
         {
+            self.has_client_failed = self.client.process_new_packets().is_err();
             _ = self.client.reader().read_to_end(&mut self.down.received);
         }
     }

@@ -7,6 +7,7 @@ use mles_sansio::peering::wire::LINK_HEADER_MAX;
 use mles_sansio::{Output, control, history};
 
 pub use self::dial::{DIAL_TIMEOUT, DialHandshake};
+#[cfg(feature = "streams")]
 pub use self::woken::Woken;
 use crate::http::{Head, Health};
 pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
@@ -16,6 +17,7 @@ use crate::pending::{Pending, Policy, Progress, Settings};
 use crate::transport::Socket;
 
 mod dial;
+#[cfg(feature = "streams")]
 mod woken;
 
 /// Whether an output only has to be passed to [`execute_output`](crate::connections::Connections::execute_output).

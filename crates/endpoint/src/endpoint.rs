@@ -171,7 +171,7 @@ impl Endpoint {
     /// returns the stream of plaintext. The endpoint drops its future after 10 seconds.
     ///
     /// # Errors
-    /// A URL is invalid, or the configuration has no peer key.
+    /// A URL is invalid, or there are peers but the configuration has neither a peer key nor open peering.
     pub fn connect<S, F>(
         &mut self,
         peers: impl IntoIterator<Item: AsRef<str>>,

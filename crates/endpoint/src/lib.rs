@@ -10,7 +10,7 @@
 //! # A server with peers
 //!
 //! You need this crate, `mles-sansio` for the settings, and your own runtime. This example uses
-//! `smol` and `futures-rustls`:
+//! `smol`, and `futures-rustls` with only the features `ring` and `tls12`:
 //!
 //! ```no_run
 //! use std::io;
@@ -27,7 +27,7 @@
 //!     connector: TlsConnector,
 //! ) -> Result<(), Box<dyn std::error::Error>> {
 //!     let mut config = Config::default();
-//!     config.peering.key = Key::new(b"the secret of all peers");
+//!     config.peering.key = Some(Key::new(b"the peers' secret").ok_or("the key is empty")?);
 //!     let mut endpoint = Endpoint::new(config, Limits::default(), smol::Timer::at)?;
 //!
 //!     // A server that dials no other server needs no such call.
@@ -74,7 +74,9 @@
 //!   time looks slow during a burst. Once it is [`Limits::outbox`] behind, it misses messages or is
 //!   closed. If you must use a pipe or a Unix socket, raise that limit to your largest burst.
 //! - **Turn on `TCP_NODELAY`**, or small messages wait for up to 40 ms.
-//! - **Offer the ALPN protocol `http/1.1`** and no other, with TLS 1.2 and 1.3.
+//! - **Offer the ALPN protocol `http/1.1`** and no other, with TLS 1.2 and 1.3, when you accept and
+//!   when you dial.
+//! - **Remove the final newline of a key file**, because every byte of a key counts.
 //!
 //! The endpoint limits the time for each handshake and dial, draws the node's random seed, and
 //! yields to your executor between batches of messages.
@@ -85,10 +87,12 @@
 //! tokio, call `compat()` of `tokio_util::compat` on the TLS stream.
 //!
 //! Keep this crate's default feature `tokio` on that runtime. Without it, tokio reports every
-//! socket as full after 128 operations, so readers of a busy channel miss messages.
+//! socket as full after 128 operations, so readers of a busy channel miss messages. On other
+//! runtimes, set `default-features = false`.
 //!
 //! This crate turns on the feature `ring` of rustls, so rustls may be unable to choose a default
-//! provider. Build your TLS settings with `builder_with_provider`.
+//! provider. Build your TLS settings with `builder_with_provider`, and pass
+//! `rustls::crypto::ring::default_provider()`, which has no post-quantum key exchange.
 //!
 //! # More tasks
 //!

@@ -9,7 +9,7 @@ use crate::config::Exit;
 use crate::config::layer::Env;
 use crate::control::MessageFilter;
 
-/// List a channel's latest messages, each with the key that sent it.
+/// List a channel's latest messages, and the keys that sent them.
 ///
 /// WHO is empty for a message that was sent without a key, or to another server.
 #[derive(Parser)]

@@ -25,7 +25,7 @@ use crate::terminal::say;
 /// The commands replace only a peer key in a file of this name. Any other key may be in use by ordinary peers.
 pub(super) const PEER_KEY_FILE: &str = "replica-peer.key";
 
-/// Add or remove a replica, which is a continuous backup on another machine.
+/// Add or remove a replica, a continuous backup on another machine.
 ///
 /// Run this command on the main server. A replica gets all archived messages, and the settings, keys,
 /// certificates and push data. Adding the first replica and removing a replica restart the server,

@@ -130,7 +130,7 @@ struct Ends {
     up: Flow,
     down: Flow,
     is_open: bool,
-    has_client_failed: bool,
+    is_client_done: bool,
     /// Whether damage or a close excuses a loss.
     is_disturbed: bool,
 }
@@ -182,7 +182,7 @@ impl Ends {
             up: Flow::default(),
             down: Flow::default(),
             is_open: false,
-            has_client_failed: false,
+            is_client_done: false,
             is_disturbed: false,
         }
     }
@@ -226,7 +226,10 @@ impl Ends {
         match step {
             // rustls limits the number of updates between two messages.
             Step::UpdateKeys => _ = self.client.refresh_traffic_keys(),
-            Step::ClientCloses => self.client.send_close_notify(),
+            Step::ClientCloses => {
+                self.client.send_close_notify();
+                self.is_client_done = true;
+            }
             Step::ServerCloses => self.server.queue_close_alert(),
             Step::Merge => {
                 if let Some(second) = self.record_at(first.len()).filter(|_| !first.is_empty()) {
@@ -291,12 +294,12 @@ impl Ends {
 
         let records = std::mem::take(&mut self.wire.to_client);
         let mut rest = &records[..];
-        // rustls does not expect more input after an error.
+        // A debug build of rustls asserts that the client sends no second alert.
         while !rest.is_empty()
-            && !self.has_client_failed
+            && !self.is_client_done
             && self.client.read_tls(&mut rest).is_ok_and(|count| count > 0)
         {
-            self.has_client_failed = self.client.process_new_packets().is_err();
+            self.is_client_done = self.client.process_new_packets().is_err();
             _ = self.client.reader().read_to_end(&mut self.down.received);
         }
     }

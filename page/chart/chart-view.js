@@ -119,7 +119,9 @@ function load(isRetry = false) {
 /** @param {Samples} samples */
 function drawProgress(samples) {
   [progress.hidden, progress.value] = [!samples.isLoading, samples.progress];
-  root.setAttribute('aria-busy', String(samples.isLoading || dueAt <= notBefore));
+  const isBusy = !root.hidden && (samples.isLoading || dueAt <= notBefore);
+  if (isBusy) root.setAttribute('aria-busy', 'true');
+  else root.removeAttribute('aria-busy');
   retry.hidden = !samples.hasFailed;
 }
 
@@ -222,6 +224,7 @@ export function showChart(channel) {
   const isChart = chosenLength() !== null;
   const wasChart = !root.hidden;
   [bar.hidden, root.hidden, byId('log').hidden] = [shown === null, !isChart, isChart];
+  if (!isChart) root.removeAttribute('aria-busy');
   if (wasChart && !isChart && channel !== null) emit('change', channel);
   if (shown === null) return;
 

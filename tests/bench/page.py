@@ -130,7 +130,7 @@ class Readings(Channel):
         return self.text(number)
 
     def is_shown(self) -> str:
-        return f"document.querySelector('#chart[aria-busy=false] .plot[aria-valuemax=\"{self.count - 1}\"]')"
+        return f"document.querySelector('#chart:not([aria-busy]) .plot[aria-valuemax=\"{self.count - 1}\"]')"
 
 
 class Relay(socketserver.ThreadingTCPServer):

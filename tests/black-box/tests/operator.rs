@@ -15,6 +15,7 @@ black_box::once!(
     the_operator_is_offered_new_channels_and_gains_nothing,
     the_list_of_keys_shows_their_state_and_no_secret,
     every_command_finds_the_server_by_its_settings,
+    other_settings_with_the_same_port_reach_no_server,
     the_check_covers_the_file_of_the_setup,
 );
 
@@ -221,11 +222,13 @@ fn every_command_finds_the_server_by_its_settings(binary: &Binary) {
     home.start(&format!("kick alice --config {config}"))
         .wait()
         .assert_code(1);
+}
 
-    let copy = home
-        .folder
-        .file("mles/copy.toml", fs::read(&config).unwrap());
-    let _same_port = home.serve();
+fn other_settings_with_the_same_port_reach_no_server(binary: &Binary) {
+    let home = Home::new(binary, "");
+    let settings = fs::read(home.folder.path().join("mles/mles.toml")).unwrap();
+    let copy = home.folder.file("mles/copy.toml", settings);
+    let _server = home.serve();
     home.start(&format!("erase --channel a --yes --config {copy}"))
         .wait()
         .assert_code(2);

@@ -50,7 +50,7 @@ pub struct HistoryRequest {
     pub files: Option<PathBuf>,
 }
 
-/// List, export, delete, back up or verify channels in a history file.
+/// List, export, delete, back up or verify stored channels.
 ///
 /// Without an option, this command lists the channels. Invisible characters in channel names appear
 /// as codes, such as \u{200b}. The options accept these codes.

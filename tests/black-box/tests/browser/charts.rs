@@ -21,11 +21,13 @@ const ONE_DAY: &str = "
     document.body.style.fontFamily = 'Roboto, system-ui';
     const { parse } = JSON;
     return fetch('/mles/example/messages?last=1000').then((page) => page.text()).then((lines) => {
-      const times = lines.trim().split('\\n').map((line) => parse(line).ts).reverse();
-      const ages = new Map(times.map((ts, at) => [ts, (at + (at > 80 ? 24 : 0)) * 300e6 + 130e6]));
+      const ids = lines.trim().split('\\n').map((line) => parse(line).id).reverse();
+      const times = new Map(ids.map((id, at) => [id, Date.now() - (at + (at > 80 ? 24 : 0)) * 300e3 - 130e3]));
       JSON.parse = (text) => {
         const parsed = parse(text);
-        return ages.has(parsed?.ts) ? { ...parsed, ts: parsed.ts - ages.get(parsed.ts) } : parsed;
+        const time = times.get(parsed?.id ?? parsed?.at);
+        if (time === undefined) return parsed;
+        return { ...parsed, ...(parsed.ts ? { ts: time * 1000 } : { time: new Date(time).toISOString() }) };
       };
     })";
 
@@ -135,7 +137,9 @@ pub(super) fn chart_picture(binary: &Binary) {
     tab.run(ONE_DAY);
     tab.type_into("#name", "Kim\u{e007}");
     tab.wait_for(&format!("{JOINED} || {CHARTS}"));
-    tab.wait_for("document.querySelector('.curve')?.getAttribute('d').split('M').length === 3");
+    tab.wait_for("document.querySelector('.plot[aria-valuemax=\"259\"]')");
     shoot(&tab, "chart");
+    let lines = "document.querySelector('.curve').getAttribute('d').match(/M/g).length";
+    assert_eq!(tab.value(lines), 2);
     assert_clean(&tab, &[]);
 }

@@ -60,6 +60,9 @@ pub(super) fn a_backup_disk_disappears_and_returns(binary: &Binary) {
     phone.wait_for("document.querySelector('.message.high')");
     let is_resolved =
         "document.querySelector('.message .text').textContent === 'This problem has ended.'";
+    // The problem has to stay away for a while, which can exceed the deadline of one wait.
+    phone.run("setTimeout(() => (document.body.dataset.isLate = true), 40_000)");
+    phone.wait_for(&format!("{is_resolved} || document.body.dataset.isLate"));
     phone.wait_for(is_resolved);
     phone.expect("document.querySelectorAll('.message').length", 1);
     assert_clean(&phone, &["WebSocket", "net::ERR_"]);

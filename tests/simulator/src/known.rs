@@ -92,7 +92,8 @@ mod tests {
 
     #[test]
     fn entries_may_have_commas_and_lower_case() {
-        let known = KnownFailures::read(vec!["u1.6,R1,".into()], &[], Goal::Complete).unwrap();
+        let known =
+            KnownFailures::read(vec!["u1.6,R1,".into()], &[], super::Goal::Complete).unwrap();
         assert_eq!(known.entries, ["U1.6", "R1"]);
     }
 }

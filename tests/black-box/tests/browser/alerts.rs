@@ -39,11 +39,11 @@ pub(super) fn alerts_and_mentions(binary: &Binary) {
     pick(&tab, "example");
     let parts = |class: &str| {
         format!(
-            "[...document.querySelectorAll('.{class} :is(.priority, strong, .text, a, li)')]\
+            "[...document.querySelectorAll('.{class} :is(.priority, .symbol, strong, .text, a, li)')]\
              .map((it) => it.textContent).join('|')"
         )
     };
-    let expected = "Urgent|🔥Smoke <b>alarm</b>|Sensor 3|example.org|cellar";
+    let expected = "Urgent|🔥|Smoke <b>alarm</b>|Sensor 3|example.org|cellar";
     tab.wait_for(&format!("{} === '{expected}'", parts("urgent")));
     tab.wait_for("document.querySelector('.high img')?.naturalWidth === 2");
     tab.expect(&parts("high"), "High priority|Front door");

@@ -256,7 +256,10 @@ export class Messages {
       this.#isOnePerson(change.uid, entry.uid);
     const loud = this.#loudAmong(changes);
     const renewal = loud.findLast((change) => this.#renews(change) && isUpdate(change));
-    return renewal ?? (original === undefined ? changes.find(isUpdate) : undefined);
+    if (renewal !== undefined || original !== undefined) return renewal;
+
+    // `changes` may start with thousands of updates that the timeline has dropped.
+    return this.#timeline.entries.find((change) => change.target === firstId && isUpdate(change));
   }
 
   /**

@@ -3,7 +3,7 @@
 //! [`Server`] is the whole server, with history file, HTTP publishing and push notifications. To serve streams that
 //! your program has accepted itself, use the crate `mles-endpoint`.
 
-// The hidden items serve a host's streams with the internal crates. They remain for programs of earlier releases.
+// The items other than `Server` serve a host's streams with the internal crates. New programs use `mles-endpoint`.
 
 use std::io;
 use std::marker::PhantomData;
@@ -21,38 +21,30 @@ use mles_sansio::{ConnId, Event, Role, Source};
 use mles_server::config::Config;
 use smol::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-#[doc(hidden)]
 pub use crate::deprecated::{AtLast, Entrance, farewell, live, within};
-#[doc(hidden)]
 pub use crate::handover::Handover;
 use crate::tasks::{Tasks, handshake};
 use crate::timers::sleep;
-#[doc(hidden)]
 pub use mles_connection::pending::AcceptConfig;
 pub use server::Server;
-#[doc(hidden)]
 pub use stream::Sniff;
 use stream::Woken;
 
 mod server;
 mod stream;
 mod transport_io;
-#[doc(hidden)]
 pub mod turn;
 
 /// The sessions of one thread.
-#[doc(hidden)]
 pub struct IoThread<S>(pub(crate) Tasks<Woken<S>>);
 
 /// A connection with an open WebSocket.
-#[doc(hidden)]
 pub struct Session<S> {
     conn: ConnId,
     stream: PhantomData<S>,
 }
 
 /// A stream after its handshakes.
-#[doc(hidden)]
 pub struct Transport<S>(transport::Transport<Woken<S>>);
 
 impl<S: AsyncRead + AsyncWrite + Unpin> IoThread<S> {
@@ -108,7 +100,6 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Transport<S> {
 /// message.
 ///
 /// This is the whole task of the connection. If the task is dropped, the stream is closed and the node gets an event.
-#[doc(hidden)]
 pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     io: &IoThread<Sniff<S>>,
     config: &AcceptConfig,
@@ -170,7 +161,6 @@ impl<A: Fn() -> Availability, E: Fn() -> Availability> Policy for Limits<A, E> {
 }
 
 /// Runs a session that was [opened](IoThread::open). It is removed when the future is dropped.
-#[doc(hidden)]
 pub async fn run_session<S: AsyncRead + AsyncWrite + Unpin>(
     io: &IoThread<S>,
     session: &Session<S>,
@@ -179,7 +169,6 @@ pub async fn run_session<S: AsyncRead + AsyncWrite + Unpin>(
 }
 
 /// Runs a function when it is dropped, also after a panic.
-#[doc(hidden)]
 pub struct OnDrop<F: Fn()>(pub F);
 
 impl<F: Fn()> Drop for OnDrop<F> {
@@ -190,7 +179,6 @@ impl<F: Fn()> Drop for OnDrop<F> {
 
 /// Sends a last response and closes the connection, then reads for a short time: closing a socket with unread data
 /// could destroy the response. Input is read `below` TLS, without decryption. Errors are ignored.
-#[doc(hidden)]
 pub async fn lingering_close<S: AsyncWrite + Unpin, R: AsyncRead + Unpin>(
     stream: &mut S,
     response: &[u8],
@@ -206,7 +194,6 @@ pub async fn lingering_close<S: AsyncWrite + Unpin, R: AsyncRead + Unpin>(
 }
 
 /// Limits the duration of a future; `None` if it takes longer.
-#[doc(hidden)]
 pub async fn timeout<T>(span: Duration, future: impl Future<Output = T>) -> Option<T> {
     smol::future::or(async { Some(future.await) }, async {
         sleep(span).await;

@@ -8,6 +8,7 @@ pub use crate::cli::invite::KeysToReplace;
 pub use crate::cli::run_command;
 pub use crate::cli::setup::SetupCommand;
 pub use crate::cli::shared::progress;
+pub use crate::control::clock::{ClockReading, read_clock, trust_clock};
 pub use crate::control::preview::Preview;
 pub use crate::history::base::platform::{Platform, Scale};
 pub use crate::history::base::progress::{OnProgress, Progress};

@@ -16,7 +16,7 @@ const EARLIEST: Duration = Duration::from_secs(1_577_836_800);
 /// A server's clock at one moment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub(crate) struct ClockReading {
+pub struct ClockReading {
     /// In microseconds since 1970.
     pub time: u64,
     /// How far the clock is behind the dates of the history, if the server cannot tell which is wrong.
@@ -36,7 +36,7 @@ impl ClockReading {
 ///
 /// # Errors
 /// The server is unreachable, or reports an error.
-pub(crate) fn read_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReading, String> {
+pub fn read_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReading, String> {
     server.ask(&Request::Clock, "nothing was changed", on_wait)
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn read_clock(server: &Client, on_wait: impl FnMut()) -> Result<Clock
 ///
 /// # Errors
 /// The server is unreachable, has an unset clock, or has not stored the change.
-pub(crate) fn trust_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReading, String> {
+pub fn trust_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReading, String> {
     server.ask(
         &Request::TrustClock,
         "run mles status to see whether the clock still lags",

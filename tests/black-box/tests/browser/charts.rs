@@ -16,7 +16,7 @@ const CHARTS: &str = "[...document.querySelectorAll('.field-chart')].map((chart)
 const HAS_CODE: &str =
     "performance.getEntriesByType('resource').some(({ name }) => name.includes('/chart/'))";
 
-/// Spreads the stored messages over the last day, with a silence of two hours.
+/// Spreads the stored messages over the past 24 hours, with a silence of two hours.
 const ONE_DAY: &str = "
     document.body.style.fontFamily = 'Roboto, system-ui';
     const { parse } = JSON;

@@ -358,11 +358,11 @@ def main() -> None:
         if said := simulate(simulator, 0):
             sys.exit(f"the simulator fails without any fault: {said}")
     if kinds - {SIMULATOR_MUTANT}:
-        searches = build(folder, "test", "--package", "mles-sansio", "--test", "exhaustive", "--no-run")
+        searches = build(folder, "test", "--package", "core-tests", "--test", "exhaustive", "--no-run")
         if said := search(searches, 0):
             sys.exit(f"the searches fail without any fault: {said}")
     if kinds - MUTANTS.keys():
-        program = build(folder, "test", "--package", "mles-sansio", "--test", "core", "--no-run")
+        program = build(folder, "test", "--package", "core-tests", "--test", "core", "--no-run")
         groups = by_duration(program, folder)
     survivors = 0
 

@@ -78,7 +78,7 @@ fn the_fuzz_corpus_does_not_panic() {
         ("header", bodies::header as fn(&[u8])),
         ("node", random_events::node),
     ] {
-        let folder = format!("{}/../fuzz/corpus/{target}", env!("CARGO_MANIFEST_DIR"));
+        let folder = format!("{}/../../fuzz/corpus/{target}", env!("CARGO_MANIFEST_DIR"));
         let files = std::fs::read_dir(folder).expect("the corpus");
         let inputs: Vec<_> = files.map(|file| file.expect("a file").path()).collect();
         assert!(inputs.len() > 50, "{target}: {}", inputs.len());

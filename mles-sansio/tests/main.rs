@@ -1,7 +1,7 @@
 //! All tests of the core apart from `exhaustive/` are one program, because each test program
-//! compiles the generic code of the core again.
+//! compiles the shared harnesses again.
 //!
-//! Each module tests one topic: `cargo test -p mles-sansio --test core -- rejoins::` runs one of
+//! Each module tests one topic: `cargo test -p core-tests --test core -- rejoins::` runs one of
 //! them.
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 #![expect(

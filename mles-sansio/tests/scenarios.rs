@@ -21,7 +21,7 @@
 //! shutdown
 //! ```
 //!
-//! `MLES_REWRITE=1 cargo test -p mles-sansio --test core -- scenarios::` updates the traces. The
+//! `MLES_REWRITE=1 cargo test -p core-tests --test core -- scenarios::` updates the traces. The
 //! description says what has to happen: check each updated line against the specification before you
 //! commit it.
 
@@ -36,7 +36,7 @@ use crate::common::{World, binary, close_frame, fault, header, heard, lost, open
 
 #[test]
 fn scenarios() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios");
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
     let mut files: Vec<_> = std::fs::read_dir(folder)
         .unwrap()
         .map(|e| e.unwrap().path())

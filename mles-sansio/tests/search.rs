@@ -76,7 +76,7 @@ impl Drop for Repeat {
             // With a single test thread, its name is not the test's.
             let test = thread.name().filter(|name| *name != "main");
             eprintln!(
-                "repeat it with: {part}cargo test -p mles-sansio --test core -- {}",
+                "repeat it with: {part}cargo test -p core-tests --test core -- {}",
                 test.unwrap_or_default()
             );
         }

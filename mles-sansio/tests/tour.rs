@@ -16,7 +16,7 @@ fn two_nodes_exchange_greetings() {
 
 #[test]
 fn the_tour_links_to_existing_items_outside_the_extensions() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("doc");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc");
     let read = |path: &str| std::fs::read_to_string(folder.join(path)).expect(path);
     let tour = read("tour.md");
     let mut links = 0;

@@ -275,7 +275,7 @@ pub(crate) fn restored(channel: &str, uid: &str, seq: u64, ts: u64) -> Event {
 
 /// The cases of a file in `spec/vectors`.
 pub(crate) fn vectors(file: &str) -> Vec<serde_json::Value> {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../spec/vectors");
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../spec/vectors");
     let text = std::fs::read_to_string(folder.join(file)).expect("the vectors");
     serde_json::from_str(&text).expect("JSON")
 }

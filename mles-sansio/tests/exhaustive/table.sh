@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 
 # One at a time, because a long search needs gigabytes of memory.
-output=$(cargo test --locked --package mles-sansio --test exhaustive -- --include-ignored --nocapture --test-threads 1)
+output=$(cargo test --locked --package core-tests --test exhaustive -- --include-ignored --nocapture --test-threads 1)
 rows=$(grep -oE '\| `(quick|long|client)::.*' <<< "$output")
 page=$(grep -vE '^\| `(quick|long|client)::' README.md && grep quick:: <<< "$rows" && grep long:: <<< "$rows" && grep client:: <<< "$rows")
 if [ "${1-}" = --write ]; then

@@ -128,7 +128,7 @@ fn run(trace: &Value) -> Result<(), String> {
 
 #[test]
 fn traces() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../spec/vectors/traces");
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../spec/vectors/traces");
     let mut wrong = Vec::new();
     let mut count = 0;
     for file in std::fs::read_dir(folder).unwrap() {

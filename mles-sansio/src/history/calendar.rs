@@ -162,16 +162,12 @@ impl Calendar {
             return false;
         };
 
-        let first = rules
+        let mut starts = rules
             .into_iter()
             .flat_map(Rules::iter)
-            .filter_map(|rule| rule.from)
-            .filter(|from| (doubt.since..=doubt.until).contains(from))
-            .min();
-        doubt.is_harmless = first.is_none();
-
-        // A `from` in the future suggests that the clock is behind, and that the dates are right.
-        first.is_some_and(|from| !is_ahead(from, now))
+            .filter_map(|rule| rule.from);
+        doubt.is_harmless = !starts.any(|from| (doubt.since..=doubt.until).contains(&from));
+        !doubt.is_harmless
     }
 
     /// The least that the clock has been ahead of the trusted time since its jump, or 0.

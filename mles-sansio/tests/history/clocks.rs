@@ -230,14 +230,16 @@ fn a_doubtful_date_reveals_no_message_to_a_later_key() {
     assert_eq!(readable(&server), 2);
 }
 
-/// V8.3
+/// V4.5, V8.3
 #[test]
-fn a_key_from_the_future_changes_no_date() {
+fn a_doubtful_date_reveals_no_message_to_a_key_that_starts_tomorrow() {
     let mut server = after_a_jump_in_an_earlier_run();
     let guest = rule("guest", Rights::Read, |rule| rule.from = Some(START + DAY));
     server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
     server.post("m1");
-    assert!(server.world.node.clock_lag(server.world.now).is_some());
+
+    let window = server.world.node.window(server.world.now, &caller("guest"));
+    assert_eq!(window.unwrap().messages.len(), 0);
 }
 
 /// V4.5, V8.3

@@ -94,6 +94,27 @@ test('regular senders have their own lines, and changing names share one', () =>
   assert.deepEqual(linesOf('a', 'b', 'c'), [['', 3]]);
 });
 
+test('two silences in a row are no new rate', () => {
+  const minutes = [...Array(100).keys(), 400, 700];
+  const samples = minutes.map((minute) => sample(minute, '5'));
+  assert.deepEqual(startsOf(seriesOf(samples, 0).series[0]), [0, 400, 700]);
+});
+
+test('a slow sender has its own line, even with one reading in the period', () => {
+  const samples = ['freezer', 'hall', 'hall', 'freezer'].map((uid, at) => ({
+    ...sample(at, '5'),
+    uid,
+  }));
+  const { series } = seriesOf(samples, MINUTE);
+  assert.deepEqual(series.map(({ sender }) => sender).sort(), ['freezer', 'hall']);
+});
+
+test('a unit may contain a power or a chemical formula', () => {
+  for (const unit of ['m/s2', 'CO2', 'ft3', 'mmH2O']) {
+    assert.deepEqual(readValues(`9.8 ${unit}`), [{ name: '', unit, number: 9.8 }]);
+  }
+});
+
 test('the latest value is known even if the period has none', () => {
   const [{ points, latest }] = seriesOf([sample(1, '4'), sample(2, '5')], 99 * MINUTE).series;
   assert.deepEqual([points, latest.number], [[], 5]);
@@ -170,6 +191,18 @@ test('an alarm among older readings is found', async () => {
   await samples.loadFrom(0);
   assert.equal(samples.hasOnlyReadingsAfter(0), false);
   assert.equal(samples.hasOnlyReadingsAfter(samples.all[0].time), true);
+});
+
+test('an alarm that updates an alert is found', async () => {
+  const server = new FakeServer();
+  const first = server.publish('cold');
+  server.publish(`thawing (priority urgent) (corrects ${first.id})`);
+  server.publish('1');
+  const samples = new Samples((await Page.open(server)).model, () => {});
+
+  samples.follow();
+  await samples.loadFrom(0);
+  assert.equal(samples.hasOnlyReadingsAfter(samples.all[0].time), false);
 });
 
 test('the command for an invitation names exactly this channel', () => {

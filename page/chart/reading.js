@@ -13,10 +13,14 @@ import { readAlert } from '../alerts.js';
 
 const NUMBER = /[-+\u2212]?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[-+]?\d+)?/;
 /** It contains no digit except a power, so a date, a time or `1h30` has no unit. */
-const UNIT = /(?:m[23](?=\/|$)|[\p{L}\p{Sc}°%‰℃℉])(?:m[23](?=\/|$)|[\p{L}°%/·²³]){0,11}/u;
+const UNIT = /[\p{L}\p{Sc}°%‰℃℉](?:[\p{L}°%/·²³]|[23](?!\d)){0,11}/u;
 const WITH_UNIT = new RegExp(`^(${NUMBER.source})\\s?(${UNIT.source})?$`, 'iu');
-/** `1,234` has a decimal comma in some languages, and not in others. `0x2` is not zero. */
-const AMBIGUOUS = /^[-+\u2212]?(?:[1-9]\d{0,2},\d{3}(?!\d)|0[xb]\d|0x[a-f])/i;
+/**
+ * `1,234` has a decimal comma in some languages, and not in others. `0x2` is not zero. `4k2` and
+ * `1m2s` continue their number after a letter.
+ */
+const AMBIGUOUS =
+  /^[-+\u2212]?(?:[1-9]\d{0,2},\d{3}(?!\d)|0[xb]\d|0x[a-f]|\d+(?!e|m[23](?:\/|$))[a-z]\d)/i;
 
 /**
  * @param {string} text Without the sender's name.

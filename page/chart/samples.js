@@ -167,10 +167,12 @@ export class Samples {
     this.#byId.set(id, sample);
     if (this.#model.conversation.deletions.has(serverId)) return sample;
 
+    const content = reference?.text ?? text;
+    sample.isAlarm = content.endsWith(')') && /high|urgent/.test(readAlert(content).priority);
+
     if (reference === null || reference.kind === 'reply') {
       const edit = this.#edits.size === 0 ? undefined : this.#edits.get(`${id} ${uid}`);
       sample.values = edit === undefined ? readValues(text) : edit.values;
-      sample.isAlarm = text.endsWith(')') && /high|urgent/.test(readAlert(text).priority);
       return sample;
     }
 

@@ -27,6 +27,8 @@ const SILENCE_FACTOR = 4;
 const SILENCE_MIN = 10_000;
 /** The number of pauses on each side that show what is usual. */
 const NEIGHBOURS = 5;
+/** Fewer pauses don't show a new rate. */
+const NEW_RATE_MIN = 3;
 /** The number of messages before the period that supply such pauses. */
 const LEAD_IN = 100;
 
@@ -45,7 +47,7 @@ export function seriesOf(samples, from) {
   const last = samples.findLast(({ values }) => values?.length);
   const start = Math.min(from, last?.time ?? from);
   const first = samples.findLastIndex(({ time }) => time < start) + 1;
-  const senders = regularSenders(samples.slice(first));
+  const senders = regularSenders(samples);
   const others = new Set();
   for (let at = samples.length - 1; at >= Math.max(0, first - LEAD_IN); at -= 1) {
     const { time, uid = '', values, followsGap } = samples[at];
@@ -111,7 +113,8 @@ function markSilences(points) {
     const before = median(pauses.slice(Math.max(0, at - NEIGHBOURS), at)) ?? 0;
     if (pause <= SILENCE_FACTOR * before) return;
 
-    const after = median(pauses.slice(at + 1, at + 1 + NEIGHBOURS)) ?? 0;
+    const later = pauses.slice(at + 1, at + 1 + NEIGHBOURS);
+    const after = at === 0 || later.length >= NEW_RATE_MIN ? median(later) : 0;
     points[at + 1].isStart ||= pause > SILENCE_FACTOR * after;
   });
 }

@@ -25,10 +25,12 @@ pub(super) fn cases() -> Vec<Case> {
     .into()
 }
 
-/// Waits for a server that was shut down for another case.
-fn is_there(test: &ServerTest) -> Judged {
+/// Waits for a server that was shut down for another case. One that is still exiting may accept a
+/// connection, but no members.
+fn is_there(test: &mut ServerTest) -> Judged {
     let deadline = Instant::now() + test.patience();
-    while test.target().connect().is_err() {
+    let channel = test.another_channel();
+    while test.pair_on(["alice", "bob"], &channel).is_err() {
         let why = "the server is gone; if --shutdown-command restarts it, this can be tried too";
         skip_if(Instant::now() > deadline, why)?;
         thread::sleep(Duration::from_millis(100));

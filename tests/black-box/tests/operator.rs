@@ -13,6 +13,7 @@ black_box::suite!(a_failed_backup_becomes_an_alert_without_a_path,);
 black_box::once!(
     the_printed_commands_work_on_another_machine,
     the_operator_is_offered_new_channels_and_gains_nothing,
+    an_invitation_warns_if_the_server_does_not_use_it,
     the_list_of_keys_shows_their_state_and_no_secret,
     every_command_finds_the_server_by_its_settings,
     other_settings_with_the_same_port_reach_no_server,
@@ -154,6 +155,26 @@ fn the_operator_is_offered_new_channels_and_gains_nothing(binary: &Binary) {
     let expected = json!(["family", "server", "*", "alerts", "house.pump", "kids"]);
     assert_eq!(keys[0]["channels"], expected);
     assert_eq!(keys[1]["channels"], json!(["house.*"]));
+
+    let removal = home.start("grant alice --channel * --remove").wait();
+    assert!(
+        removal.stderr.concat().contains("alice still moderates"),
+        "{removal:?}"
+    );
+}
+
+fn an_invitation_warns_if_the_server_does_not_use_it(binary: &Binary) {
+    let home = Home::new(binary, "");
+    let other = home.folder.path().join("other.keys");
+    fs::copy(home.folder.path().join("mles/keys"), &other).unwrap();
+    let server = home.start(&format!("serve --keys {}", other.display()));
+    wait_until_ready(server.stdout());
+
+    let invited = home.run("invite bob --channel family");
+    assert!(
+        invited.stderr.concat().contains("another key file"),
+        "{invited:?}"
+    );
 }
 
 fn the_list_of_keys_shows_their_state_and_no_secret(binary: &Binary) {

@@ -348,4 +348,13 @@ fn a_former_address_is_reported_and_one_command_changes_it(binary: &Binary) {
     let public = at_home.replace("10.213.77.91:8077", "example.org");
     assert_eq!(link(&run("setup example.org --change-address")), public);
     assert_eq!(link(&run("setup 10.213.77.91 --change-address")), at_home);
+
+    let config = folder.file("public.toml", "");
+    let run = |line: &str| self::run(binary, line, &[("MLES_CONFIG", &config)]);
+    run("setup example.org --name A").assert_code(0);
+    let moved = run("setup localhost --change-address");
+    assert!(
+        moved.stderr.concat().contains("Removed the former address"),
+        "{moved:?}"
+    );
 }

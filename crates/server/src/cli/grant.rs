@@ -25,7 +25,7 @@ use crate::installation::settings_for_keys;
 use crate::keys::Line;
 use crate::keys::edit::KeyText;
 use crate::keys::grant::Grant;
-use crate::keys::patterns::{text_of, wildcard_warning};
+use crate::keys::patterns::{self, text_of, wildcard_warning};
 use crate::terminal::{one_line, say};
 
 /// Add channels to existing keys, or take channels away.
@@ -177,7 +177,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
                 .grant
                 .channels
                 .iter()
-                .any(|pattern| text_of(pattern) == "*");
+                .any(|pattern| patterns::write(pattern) == "*");
         if loses_all && rule.may_moderate {
             say(&format!(
                 "warning: {} still moderates these channels, some of which invitations may have added: remove the \

@@ -13,6 +13,7 @@ use mles_sansio::access::{Channels, Rule};
 use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
+use crate::control::Client;
 use crate::encoded_text;
 use crate::installation::hint;
 use crate::installation::locked_file::{LockedFile, remove_leftover};
@@ -37,9 +38,8 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
 
     // The link must work as soon as it is printed. Any server that can't be asked notices the change by itself.
-    if let Some(server) = &command.server {
-        key_file::confirm(server, &locked);
-    }
+    let running = (command.server.as_ref()).filter(|server| Client::find(server).is_ok());
+    let refusal = running.and_then(|server| key_file::confirm(server, &locked));
     drop(locked);
     std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
     if let Err(error) = print_link(link) {
@@ -57,6 +57,8 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     lines.extend(commands(link, &line.0, &command.trust));
     lines.extend(notes(&invitation, &list, before.is_empty(), is_private));
     lines.extend(command.warning);
+    // The first key has its own note, about a restart.
+    lines.extend(refusal.filter(|_| !before.is_empty()));
     let number = list.lines.last().map_or(0, |(number, _)| *number);
     for warning in list.warnings(file) {
         if warning.contains(&format!(", line {number}: ")) {

@@ -109,6 +109,9 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
         String::new(),
     ];
     notes.push(match &command.added[..] {
+        [] if command.before != command.after => {
+            format!("Removed the former address from '{}'.", path.display())
+        }
         [] => format!("'{}' already contains all settings.", path.display()),
         added => format!("Added to '{}': {}", path.display(), added.join(", ")),
     });

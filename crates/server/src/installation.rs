@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::config::layer::Env;
@@ -114,6 +115,18 @@ impl Installation {
         Some((found, settings))
     }
 
+    /// Fails if this is the service, and the caller may not read its settings.
+    pub(crate) fn require_access(&self) -> Result<(), Exit> {
+        let is_denied = std::fs::File::open(&self.config_file)
+            .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+        if is_denied && self.config_file == Path::new(SERVICE_CONFIG) {
+            return Err(Exit::mistakes(&[format!(
+                "can't read the service's settings in '{SERVICE_CONFIG}': run this command with sudo"
+            )]));
+        }
+        Ok(())
+    }
+
     /// The configuration file, unless nobody has named it and it does not exist.
     pub(crate) fn file(&self) -> Option<&Path> {
         Some(&*self.config_file).filter(|file| self.is_named || file.exists())
@@ -136,11 +149,10 @@ pub(crate) fn settings_for_keys(
     env: Env<'_>,
 ) -> Result<(Settings, Option<OsString>), Exit> {
     let names_keys = keys.is_some() || variable("MLES_KEYS", env).is_some();
-    let file = config.or_else(|| {
-        let found = Installation::find(None, env).ok()?;
-        let file = found.file().filter(|_| found.is_named || !names_keys)?;
-        Some(file.into())
-    });
+    let found = Installation::find(None, env).ok();
+    let found = found.filter(|found| config.is_none() && (found.is_named || !names_keys));
+    found.iter().try_for_each(Installation::require_access)?;
+    let file = config.or_else(|| Some(found?.file()?.into()));
 
     let options = [("--config", file.clone()), ("--keys", keys)];
     let options = options

@@ -90,6 +90,12 @@ pub(super) struct History {
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryRequest, Exit> {
     let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
+    if given.file.is_none()
+        && let Ok(installation) = Installation::find(None, env)
+    {
+        installation.require_access()?;
+    }
+
     let file = given
         .file
         .or_else(|| Installation::read(None, env)?.1.config.history_file);

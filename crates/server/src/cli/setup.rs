@@ -191,7 +191,9 @@ fn config_path(given: Option<PathBuf>, env: Env<'_>) -> Result<PathBuf, Exit> {
     {
         return Err(error(format!("--config: '{}': {hint}", path.display())));
     }
-    Ok(Installation::find(given, env).map_err(error)?.config_file)
+    let installation = Installation::find(given, env).map_err(error)?;
+    installation.require_access()?;
+    Ok(installation.config_file)
 }
 
 /// Such as `alice-miller` for `Alice Miller`.

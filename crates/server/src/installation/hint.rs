@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::{PathBuf, absolute};
 
-use super::{data_directory, usual_config};
+use super::{Launcher, data_directory, usual_config};
 use crate::config::Settings;
 use crate::config::layer::Env;
 use crate::config::variables::IMAGE_VARIABLE;
@@ -27,7 +27,12 @@ pub(crate) fn program() -> String {
     if std::env::var_os(IMAGE_VARIABLE).is_some() {
         return "docker exec -it mles mles".to_owned();
     }
-    let uses_sudo = std::env::var_os("SUDO_USER").is_some() && User::CALLER.is_root();
+
+    let env = |name: &str| std::env::var_os(name);
+    let uses_sudo = match User::CALLER.is_root() {
+        true => env("SUDO_USER").is_some(),
+        false => config_file().is_some_and(|file| Launcher::of(&file, &env) == Launcher::Service),
+    };
     let sudo = if uses_sudo { "sudo " } else { "" };
     format!("{sudo}{}", banner::program(started_as()))
 }

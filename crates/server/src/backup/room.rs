@@ -34,10 +34,9 @@ pub(super) fn shortfall(destination: &Destination, inventory: &Inventory) -> Opt
             .filter(|file| can_link(file));
         let previous = previous.as_deref().map(folder_of);
         visit_files(&folder_of(history), &mut |path, file| {
-            let is_saved = previous
-                .as_ref()
-                .zip(path.file_name())
-                .is_some_and(|(folder, name)| folder.join(name).exists());
+            let copy = previous.as_ref().zip(path.file_name());
+            let copy = copy.and_then(|(folder, name)| folder.join(name).metadata().ok());
+            let is_saved = copy.is_some_and(|copy| copy.len() == file.len());
             files += u64::from(!is_saved);
             needed += ENTRY_BYTES
                 + if is_saved {

@@ -96,6 +96,12 @@ impl Target {
         self.url.starts_with("ws://")
     }
 
+    /// The URL's path without its query and its last slash. A proxy may forward only what lies below it.
+    pub(crate) fn folder(&self) -> &str {
+        let path = self.path.split('?').next().unwrap_or_default();
+        path.trim_end_matches('/')
+    }
+
     /// Whether it is on this machine, whose connections a server does not limit for coming from one source (X1.12).
     #[must_use]
     pub fn is_near(&self) -> bool {

@@ -94,6 +94,8 @@ class Proxies(Machine):
         self.check_proxy("https://example.org")
 
     def check_proxy(self, url: str) -> None:
+        shell(f"sed -i '/^send-rate/d' {SETTINGS}")
+        configure('send-rate = "none"')
         with self.subTest("the deployment is interoperable"):
             shell(f"mles-conformance {url.replace('https', 'wss')}/ --goal interoperable --keep-going", 600)
 

@@ -14,12 +14,14 @@ use crate::{Judged, Stop};
 impl Player<'_> {
     pub(super) fn request(&mut self, event: &Item) -> Judged {
         let who = &*event.who;
-        let mut request = match event.flag("upgrade") {
-            Some(false) => self.test.plain_request(),
-            _ => self.test.upgrade_request(),
+        let (mut request, folder) = match event.flag("upgrade") {
+            Some(false) => (self.test.plain_request(), ""),
+            _ => (self.test.upgrade_request(), self.test.target().folder()),
         };
         request.method = event.text("method").map_or(request.method, Into::into);
-        request.target = event.text("target").map_or(request.target, Into::into);
+        if let Some(target) = event.text("target") {
+            request.target = format!("{folder}{target}");
+        }
         request.version = event.text("version").map_or(request.version, Into::into);
         for (name, lines) in fields(event, "fields") {
             request = request.without(name);

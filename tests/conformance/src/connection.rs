@@ -1,6 +1,7 @@
 //! A connection below WebSocket: bytes, and the heads of HTTP.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use crate::transcript::{Transcript, Way, shown};
@@ -14,8 +15,8 @@ pub struct Connection {
     pub(crate) stream: Stream,
     pub(crate) transcript: Transcript,
     pub(crate) patience: Duration,
-    /// Counts the connections of a case.
-    pub(crate) _counted: Arc<()>,
+    /// The bytes that the case has sent. Its references count the case's connections.
+    pub(crate) sent: Arc<AtomicUsize>,
 }
 
 impl Connection {
@@ -30,6 +31,7 @@ impl Connection {
     /// The same in this time.
     pub fn send_within(&mut self, bytes: &[u8], what: &str, within: Duration) -> Judged {
         self.transcript.add(&self.who, Way::Sent, what);
+        self.sent.fetch_add(bytes.len(), Ordering::Relaxed);
         match self.stream.write(bytes, within) {
             Ok(()) => Ok(()),
             Err(Some(end)) => {

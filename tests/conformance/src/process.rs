@@ -183,7 +183,7 @@ impl Process {
             stream: Stream::plain(tcp),
             transcript: self.transcript.clone(),
             patience: self.program.patience,
-            _counted: Arc::new(()),
+            sent: Arc::default(),
         };
         Ok(Some(Accepted {
             which,

@@ -156,13 +156,14 @@ const FEW: u64 = 8;
 /// Behind how long a case takes, that is skipped for it.
 pub(crate) const TOO_LONG: &str = ", and --slow was not given";
 
-const ABOUT_TLS: [&str; 7] = [
+const ABOUT_TLS: [&str; 8] = [
     "T1.1",
     "T1.2",
     "T1.3",
     "T1.4",
     "X1.13",
     "X1.14",
+    "X1.16/plain-http",
     "L2.7/key-update",
 ];
 
@@ -222,7 +223,12 @@ pub fn run_one(subject: &Subject, case: &Case) -> Verdict {
                 Some(throttle) => throttle.run(|| caught(|| procedure(&mut test))),
                 None => caught(|| procedure(&mut test)),
             };
-            (result, test.transcript().clone())
+            let transcript = test.transcript().clone();
+            if result.is_ok() && target.throttle().is_none() {
+                // The case has passed, whatever happens now.
+                let _ = test.sweep();
+            }
+            (result, transcript)
         }
         (Subject::Client(program), Procedure::Client(procedure)) => {
             let mut client = ClientTest::new(program.clone(), case);

@@ -6,6 +6,7 @@ pub(crate) use conditions::{NO_PEERS, skip_if};
 
 use std::net::TcpStream;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -30,7 +31,8 @@ pub struct ServerTest {
     /// The case's own channel, which nobody else is on.
     pub channel: String,
     markers: u32,
-    connections: Arc<()>,
+    /// Each connection has a reference.
+    sent: Arc<AtomicUsize>,
     connections_most: usize,
     /// Whether other cases run at the same time.
     is_shared: bool,
@@ -45,7 +47,7 @@ impl ServerTest {
             transcript: Transcript::new(),
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             markers: 0,
-            connections: Arc::new(()),
+            sent: Arc::default(),
             connections_most: case.connections,
             is_shared: case.isolation == Isolation::Any,
             is_disruptive: case.isolation == Isolation::Disruptive,
@@ -54,6 +56,23 @@ impl ServerTest {
 
     pub(crate) fn transcript(&self) -> &Transcript {
         &self.transcript
+    }
+
+    /// Displaces the large messages of a case that has ended. Otherwise the cases would reach the
+    /// total byte limit together, and the server could evict from any channel (M3.7).
+    pub(crate) fn sweep(mut self) -> Judged {
+        const LARGE: usize = 256 << 10;
+        const MESSAGES_MAX: u64 = 1000;
+        let count = self.limits().limit;
+        if self.sent.load(Ordering::Relaxed) < LARGE || count > MESSAGES_MAX {
+            return Ok(());
+        }
+
+        self.transcript = Transcript::new();
+        let mut sweeper = self.join("sweeper")?;
+        (0..count).try_for_each(|_| sweeper.say("."))?;
+        sweeper.leave();
+        Ok(())
     }
 
     /// What happens is told there from now on.
@@ -121,7 +140,7 @@ impl ServerTest {
     /// # Errors
     /// The case has said that it needs fewer.
     pub fn on(&self, who: &str, tcp: TcpStream) -> Judged<Connection> {
-        if Arc::strong_count(&self.connections) > self.connections_most {
+        if Arc::strong_count(&self.sent) > self.connections_most {
             let message = "the case opens more connections than it said; the tester is wrong";
             return Err(Stop::Inconclusive(message.into()));
         }
@@ -130,7 +149,7 @@ impl ServerTest {
             stream: Stream::plain(tcp),
             transcript: self.transcript.clone(),
             patience: self.patience(),
-            _counted: self.connections.clone(),
+            sent: self.sent.clone(),
         })
     }
 

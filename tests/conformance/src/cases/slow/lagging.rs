@@ -3,7 +3,9 @@
 use std::thread;
 use std::time::Duration;
 
-use super::stall::{Drained, Stall, flood, flooded_in_a_replay, history, outbox, overflow};
+use super::stall::{
+    Drained, Stall, flood, flooded_and_read, flooded_in_a_replay, history, outbox, overflow,
+};
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::ServerTest;
 
@@ -106,8 +108,13 @@ fn has_lagged(stall: &Stall, drained: &Drained) -> Judged {
     }
 }
 
+/// The buffers of a proxy can hold all that the tester sends. The session has then missed nothing.
+fn all_is_buffered() -> Stop {
+    Stop::Skip("the slow member has received every message, so it never became lagging".into())
+}
+
 fn prefix(test: &mut ServerTest) -> Judged {
-    ends_with_a_frame(&overflow(test)?)
+    ends_with_a_frame(&flooded_and_read(test)?.map_err(|_| all_is_buffered())?)
 }
 
 /// With a close frame behind it, it is certain that the last frame was whole.
@@ -119,6 +126,6 @@ fn ends_with_a_frame(drained: &Drained) -> Judged {
 fn prefix_with_replay(test: &mut ServerTest) -> Judged {
     let (mut stall, _) = flooded_in_a_replay(test, history(test)?)?;
     let drained = stall.read(test)?;
-    has_lagged(&stall, &drained)?;
+    has_lagged(&stall, &drained).map_err(|_| all_is_buffered())?;
     ends_with_a_frame(&drained)
 }

@@ -62,6 +62,7 @@ def parse(payload, kind="text", most=64 * 1024):
         need(peer and isinstance(m.get("path"), list) and isinstance(m.get("turn", False), bool))
         return {"is": "turn" if m.get("turn") else "path", "uid": uid, "path": [node(n) for n in m["path"]]}
     channel, = names(m["channel"])
+    need(len(channel.encode()) <= 4096)  # F1.2
     if not peer:
         return {"is": "leave", "uid": uid, "channel": channel}
     if "have" in m:

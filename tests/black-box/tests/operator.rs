@@ -165,9 +165,11 @@ fn the_operator_is_offered_new_channels_and_gains_nothing(binary: &Binary) {
 
 fn an_invitation_warns_if_the_server_does_not_use_it(binary: &Binary) {
     let home = Home::new(binary, "");
-    let other = home.folder.path().join("other.keys");
-    fs::copy(home.folder.path().join("mles/keys"), &other).unwrap();
-    let server = home.start(&format!("serve --keys {}", other.display()));
+    let folder = home.folder.path().display();
+    fs::copy(format!("{folder}/mles/keys"), format!("{folder}/other")).unwrap();
+    let server = home.start(&format!(
+        "--config {folder}/mles/mles.toml --keys {folder}/other"
+    ));
     wait_until_ready(server.stdout());
 
     let invited = home.run("invite bob --channel family");

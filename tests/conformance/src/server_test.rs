@@ -31,7 +31,7 @@ pub struct ServerTest {
     /// The case's own channel, which nobody else is on.
     pub channel: String,
     markers: u32,
-    /// Each connection has a reference.
+    /// The bytes that the case has sent. Its reference count also counts the connections.
     sent: Arc<AtomicUsize>,
     connections_most: usize,
     /// Whether other cases run at the same time.

@@ -34,6 +34,7 @@ pub(super) fn shortfall(destination: &Destination, inventory: &Inventory) -> Opt
             .filter(|file| can_link(file));
         let previous = previous.as_deref().map(folder_of);
         visit_files(&folder_of(history), &mut |path, file| {
+            // Reading every copy would take too long. If one has other damage, the backup fails.
             let copy = previous.as_ref().zip(path.file_name());
             let copy = copy.and_then(|(folder, name)| folder.join(name).metadata().ok());
             let is_saved = copy.is_some_and(|copy| copy.len() == file.len());

@@ -13,7 +13,6 @@ use mles_sansio::access::{Channels, Rule};
 use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
-use crate::control::Client;
 use crate::encoded_text;
 use crate::installation::hint;
 use crate::installation::locked_file::{LockedFile, remove_leftover};
@@ -38,8 +37,7 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
 
     // The link must work as soon as it is printed. Any server that can't be asked notices the change by itself.
-    let running = (command.server.as_ref()).filter(|server| Client::find(server).is_ok());
-    let refusal = running.and_then(|server| key_file::confirm(server, &locked));
+    let refusal = (command.server.as_ref()).and_then(|server| key_file::confirm(server, &locked));
     drop(locked);
     std::thread::sleep(KeysWatch::INTERVAL + Duration::from_millis(150));
     if let Err(error) = print_link(link) {

@@ -108,13 +108,10 @@ fn has_lagged(stall: &Stall, drained: &Drained) -> Judged {
     }
 }
 
-/// The buffers of a proxy can hold all that the tester sends. The session has then missed nothing.
-fn all_is_buffered() -> Stop {
-    Stop::Skip("the slow member has received every message, so it never became lagging".into())
-}
-
 fn prefix(test: &mut ServerTest) -> Judged {
-    ends_with_a_frame(&flooded_and_read(test)?.map_err(|_| all_is_buffered())?)
+    // The buffers of a proxy can hold all that the tester sends.
+    let why = "the slow member has received every message, so it never became lagging";
+    ends_with_a_frame(&flooded_and_read(test)?.map_err(|_| Stop::Skip(why.into()))?)
 }
 
 /// With a close frame behind it, it is certain that the last frame was whole.
@@ -126,6 +123,6 @@ fn ends_with_a_frame(drained: &Drained) -> Judged {
 fn prefix_with_replay(test: &mut ServerTest) -> Judged {
     let (mut stall, _) = flooded_in_a_replay(test, history(test)?)?;
     let drained = stall.read(test)?;
-    has_lagged(&stall, &drained).map_err(|_| all_is_buffered())?;
+    has_lagged(&stall, &drained)?;
     ends_with_a_frame(&drained)
 }

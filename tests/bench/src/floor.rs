@@ -23,6 +23,10 @@ use session::{Input, Session, State};
 /// Marks events of the listening socket.
 const LISTENER: u64 = u64::MAX;
 
+/// A text frame that is as long as a receipt of Mles.
+const RECEIPT: &[u8] = b"\x81\x54\
+    {\"uid\":\"client-1000\",\"ts\":1766556070000000,\"at\":\"4f1c09ab77e2.12345\",\"accepted\":25}\n";
+
 /// The members of a channel, and what they get at the end of this turn of the event loop.
 #[derive(Default)]
 struct Channel {
@@ -32,10 +36,18 @@ struct Channel {
     ends: Vec<(usize, usize)>,
 }
 
-/// Serves until the process ends.
-pub(crate) fn serve(listener: &TcpListener, config: &Arc<ServerConfig>) -> io::Result<()> {
+/// Serves until the process ends. With `receipts`, a sender gets a frame for each of its messages.
+pub(crate) fn serve(
+    listener: &TcpListener,
+    config: &Arc<ServerConfig>,
+    receipts: bool,
+) -> io::Result<()> {
     listener.set_nonblocking(true)?;
-    let (mut floor, poller) = (Floor::default(), Poller::new()?);
+    let mut floor = Floor {
+        receipts,
+        ..Floor::default()
+    };
+    let poller = Poller::new()?;
     poller.add(listener, LISTENER, EventFlags::IN)?;
     let mut events = Vec::with_capacity(4096);
     loop {
@@ -60,6 +72,9 @@ struct Floor {
     names: HashMap<String, usize>,
     /// Channels with frames.
     pending: Vec<usize>,
+    receipts: bool,
+    /// The frames for a member that has sent some of the channel's messages.
+    for_sender: Vec<u8>,
     scratch: Scratch,
 }
 
@@ -127,15 +142,20 @@ impl Floor {
             let result = if channel.ends.iter().all(|(_, sender)| *sender != member) {
                 session.tls.send(&channel.frames, &mut self.scratch)
             } else {
+                self.for_sender.clear();
                 let mut start = 0;
-                channel.ends.iter().try_for_each(|&(end, sender)| {
-                    let frame = &channel.frames[start..end];
-                    start = end;
-                    if sender == member {
-                        return Ok(());
+                for &(end, sender) in &channel.ends {
+                    if sender != member {
+                        self.for_sender.extend(&channel.frames[start..end]);
+                    } else if self.receipts {
+                        self.for_sender.extend(RECEIPT);
                     }
-                    session.tls.send(frame, &mut self.scratch)
-                })
+                    start = end;
+                }
+                if self.for_sender.is_empty() {
+                    continue;
+                }
+                session.tls.send(&self.for_sender, &mut self.scratch)
             };
             if result.is_err() {
                 failed.push(member);

@@ -33,7 +33,7 @@ use system::Machine;
 fn main() -> ExitCode {
     let options = Options::parse();
     let result = match &options.floor {
-        Some(arguments) => serve_floor(arguments),
+        Some(arguments) => serve_floor(arguments, options.receipts),
         None => compare(&options),
     };
     match result {
@@ -45,7 +45,7 @@ fn main() -> ExitCode {
     }
 }
 
-fn serve_floor(arguments: &[String]) -> io::Result<()> {
+fn serve_floor(arguments: &[String], receipts: bool) -> io::Result<()> {
     let [address, chain, key] = arguments else {
         return Err(io::ErrorKind::InvalidInput.into());
     };
@@ -54,7 +54,7 @@ fn serve_floor(arguments: &[String]) -> io::Result<()> {
         key: key.into(),
     };
     let config = certificate.server_config()?;
-    floor::serve(&TcpListener::bind(address)?, &config)
+    floor::serve(&TcpListener::bind(address)?, &config, receipts)
 }
 
 fn compare(options: &Options) -> io::Result<()> {

@@ -9,7 +9,7 @@ use clap::{Parser, ValueEnum};
 use crate::certificate::KeyExchange;
 use crate::load::Protocol;
 use crate::scenarios::{Case, Joins, Traffic};
-use crate::servers::{BUN, FLOOR, Server, search};
+use crate::servers::{BUN, FLOOR, FLOOR_RECEIPTS, Server, search};
 
 /// Measures the CPU time that publish/subscribe servers need for the same work.
 ///
@@ -73,6 +73,10 @@ pub(crate) struct Options {
     /// Serve as the floor: address, certificate, key.
     #[arg(long, num_args = 3, hide = true)]
     pub(crate) floor: Option<Vec<String>>,
+
+    /// The floor sends receipts.
+    #[arg(long, requires = "floor", hide = true)]
+    pub(crate) receipts: bool,
 }
 
 /// How large the scenarios are.
@@ -161,7 +165,10 @@ impl Options {
         }
         servers.extend(self.running.iter().cloned());
         if self.quick && self.servers.is_empty() {
-            servers.retain(|server| server.protocol() == Protocol::Mles && server.name != BUN);
+            servers.retain(|server| {
+                server.protocol() == Protocol::Mles
+                    && ![BUN, FLOOR_RECEIPTS].contains(&&*server.name)
+            });
             missing.retain(|(name, _)| matches!(*name, "mles" | "mles-std" | "public-mles"));
         }
         let wanted =

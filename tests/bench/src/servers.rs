@@ -16,6 +16,7 @@ pub(crate) use launch::Place;
 
 /// The name of the floor.
 pub(crate) const FLOOR: &str = "floor";
+pub(crate) const FLOOR_RECEIPTS: &str = "floor-receipts";
 pub(crate) const BUN: &str = "bun";
 pub(crate) const JETSTREAM: &str = "nats-jetstream";
 pub(crate) const NTFY: &str = "ntfy";
@@ -37,11 +38,15 @@ const SYSTEM_FOLDERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 /// How a server is started.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Kind {
-    Floor,
+    Floor {
+        receipts: bool,
+    },
     Mles,
     /// The same, and its clients ask for entries.
     Entries,
-    /// The same with a key file and an archive.
+    /// The same with a key file.
+    Keys,
+    /// The same with an archive.
     Everything,
     /// The public server of the same name.
     PublicMles,
@@ -116,7 +121,10 @@ impl Server {
 
     /// Whether it can do the work of a case.
     pub(crate) fn supports(&self, case: Case) -> bool {
-        let is_ours = matches!(self.kind, Kind::Mles | Kind::Entries | Kind::Everything);
+        let is_ours = matches!(
+            self.kind,
+            Kind::Mles | Kind::Entries | Kind::Keys | Kind::Everything
+        );
         let stores = self.kind == Kind::Everything;
         match case {
             Case::Join(_) => is_ours || matches!(self.kind, Kind::PublicMles | Kind::Running(..)),
@@ -159,11 +167,11 @@ impl Server {
 
     pub(crate) fn protocol(&self) -> Protocol {
         match self.kind {
-            Kind::Floor | Kind::Mles | Kind::PublicMles | Kind::Bun | Kind::Running(..) => {
+            Kind::Floor { .. } | Kind::Mles | Kind::PublicMles | Kind::Bun | Kind::Running(..) => {
                 Protocol::Mles
             }
             Kind::Entries => Protocol::Entries,
-            Kind::Everything => Protocol::Keys,
+            Kind::Keys | Kind::Everything => Protocol::Keys,
             Kind::Ntfy => Protocol::Ntfy,
             Kind::Nats { receipts } => Protocol::Nats { receipts },
             Kind::JetStream => Protocol::Nats { receipts: false },
@@ -176,23 +184,30 @@ impl Server {
 /// The servers on this machine, the floor first, and those that are missing. `public` is the program of the public Mles server.
 pub(crate) fn search(public: Option<PathBuf>) -> io::Result<(Vec<Server>, Vec<Missing>)> {
     let this = std::env::current_exe()?;
-    let (mut servers, mut missing) = (vec![Server::new(FLOOR, this.clone(), Kind::Floor)], vec![]);
+    let floor = |name, receipts| Server::new(name, this.clone(), Kind::Floor { receipts });
+    let mut servers = vec![floor(FLOOR, false), floor(FLOOR_RECEIPTS, true)];
+    let mut missing = vec![];
     let mut add = |name, program, kind, help| match program {
         Some(program) => servers.push(Server::new(name, program, kind)),
         None => missing.push((name, help)),
     };
-    for (file, package, [with_entries, with_everything]) in [
-        ("mles", "runtime-smol", ["mles-entries", "mles-all"]),
+    for (file, package, [with_entries, with_keys, with_everything]) in [
+        (
+            "mles",
+            "runtime-smol",
+            ["mles-entries", "mles-keys", "mles-all"],
+        ),
         (
             "mles-std",
             "runtime-std",
-            ["mles-std-entries", "mles-std-all"],
+            ["mles-std-entries", "mles-std-keys", "mles-std-all"],
         ),
     ] {
         let program = Some(this.with_file_name(file)).filter(|program| program.exists());
         let help = format!("cargo build --profile dist -p {package}");
         add(file, program.clone(), Kind::Mles, help.clone());
         add(with_entries, program.clone(), Kind::Entries, help.clone());
+        add(with_keys, program.clone(), Kind::Keys, help.clone());
         add(with_everything, program, Kind::Everything, help);
     }
     let public = public.and_then(|program| program.canonicalize().ok());

@@ -5,9 +5,9 @@ use std::thread;
 use std::time::Duration;
 
 use crate::certificate::{Certificate, KeyExchange, client_config};
-use crate::load::{Clients, Deliveries, Member, Protocol};
+use crate::load::{Clients, Deliveries, Member, Protocol, Role};
 
-fn clients(test: &str) -> Clients {
+fn clients(test: &str, receipts: bool) -> Clients {
     let folder = format!("mles-bench-{}-{test}", std::process::id());
     let folder = std::env::temp_dir().join(folder);
     std::fs::create_dir_all(&folder).unwrap();
@@ -16,14 +16,14 @@ fn clients(test: &str) -> Clients {
     std::fs::remove_dir_all(&folder).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let addresses = vec![listener.local_addr().unwrap()];
-    thread::spawn(move || super::serve(&listener, &config));
+    thread::spawn(move || super::serve(&listener, &config, receipts));
     let config = client_config(KeyExchange::Hybrid).unwrap();
     Clients::new(addresses, Protocol::Mles, config).unwrap()
 }
 
 #[test]
 fn every_delivery_arrives_once_and_in_order() {
-    let mut clients = clients("order");
+    let mut clients = clients("order", false);
     let channels = ["a", "b", "c"].map(|name| Member::with_publisher(name.to_owned(), 5));
     let members: Vec<_> = channels.into_iter().flatten().collect();
     let joined = clients.join(&members).unwrap();
@@ -42,7 +42,7 @@ fn every_delivery_arrives_once_and_in_order() {
 
 #[test]
 fn the_sender_gets_nothing_and_other_channels_neither() {
-    let mut clients = clients("sender");
+    let mut clients = clients("sender", false);
     let members = ["a", "a", "a", "b"].map(Member::new);
     clients.join(&members).unwrap();
     clients.publish(1, b"Hello World!");
@@ -56,4 +56,25 @@ fn the_sender_gets_nothing_and_other_channels_neither() {
         served.unwrap();
     }
     assert_eq!(counts, [1, 0, 1, 0]);
+}
+
+#[test]
+fn the_sender_gets_a_receipt_for_each_message() {
+    let mut clients = clients("receipts", true);
+    let sender = Member::with_role("a", Role::StoringPublisher);
+    clients.join(&[sender, Member::new("a")]).unwrap();
+    clients.publish(0, b"one");
+    clients.publish(0, b"two");
+    clients.send(0).unwrap();
+
+    let mut received = [vec![], vec![]];
+    while received.iter().any(|frames| frames.len() < 2) {
+        let served = clients.serve(Duration::from_millis(100), &mut |client, payload| {
+            received[client].push(payload.to_vec());
+        });
+        served.unwrap();
+    }
+
+    assert_eq!(received[0], [&super::RECEIPT[2..]; 2]);
+    assert_eq!(received[1], [b"one", b"two"]);
 }

@@ -50,11 +50,12 @@ impl Server {
         let mut processes = vec![];
         let Certificate { chain, key } = &place.certificate;
         match self.kind {
-            Kind::Floor => {
+            Kind::Floor { receipts } => {
+                command.args(receipts.then_some("--receipts"));
                 command.args(["--floor", &address.to_string()]);
                 command.args([chain, key]);
             }
-            Kind::Mles | Kind::Entries | Kind::Everything => {
+            Kind::Mles | Kind::Entries | Kind::Keys | Kind::Everything => {
                 let threads = if matches!(case, Case::Node { .. }) {
                     THREADS
                 } else {
@@ -66,19 +67,15 @@ impl Server {
                     "--listen",
                     &address.to_string(),
                 ]);
-                if self.kind == Kind::Everything {
+                if matches!(self.kind, Kind::Keys | Kind::Everything) {
                     fs::write(
                         folder.join("keys"),
                         format!("all {KEY} read+write * rate=none\n"),
                     )?;
-                    command.args([
-                        "--keys",
-                        "keys",
-                        "--keep",
-                        "1y",
-                        "--history-file",
-                        "history.db",
-                    ]);
+                    command.args(["--keys", "keys"]);
+                }
+                if self.kind == Kind::Everything {
+                    command.args(["--keep", "1y", "--history-file", "history.db"]);
                 }
                 // Clients connect one after the other. The rest of the open files is for sessions.
                 command.args(["--filelimit", "256", "--max-sessions", "1000000"]);

@@ -129,7 +129,11 @@ impl<'a> Scope<'a> {
             None if expression.contains(' ') => self.compute(expression)?.into(),
             None => self.variable(expression)?,
         };
-        self.spend(value.to_string().len())?;
+        self.spend(
+            value
+                .as_str()
+                .map_or_else(|| value.to_string().len(), str::len),
+        )?;
         Ok(value)
     }
 

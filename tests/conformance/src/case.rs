@@ -86,7 +86,7 @@ pub struct Case {
     /// How long it takes at least, if the server is right.
     pub lasts: Arc<dyn Fn(&Limits) -> Duration + Send + Sync>,
     /// How many connections it has at most at a time.
-    pub connections: usize,
+    pub connections: Arc<dyn Fn() -> usize + Send + Sync>,
     /// Which others may run at the same time.
     pub isolation: Isolation,
     procedure: Procedure,
@@ -121,7 +121,7 @@ pub(crate) fn case(
         is_should: false,
         first: None,
         lasts: Arc::new(|_| Duration::ZERO),
-        connections: 3,
+        connections: Arc::new(|| 3),
         isolation: Isolation::Any,
         procedure: Procedure::Server(Arc::new(run)),
     }
@@ -173,7 +173,7 @@ impl Case {
 
     /// The same with so many connections at a time, if they are not three.
     pub(crate) fn connections(mut self, connections: usize) -> Self {
-        self.connections = connections;
+        self.connections = Arc::new(move || connections);
         self
     }
 

@@ -129,7 +129,7 @@ fn side_by_side(
 ) {
     let (done, verdicts) = mpsc::channel();
     let mut waiting = cases.iter().peekable();
-    let wanted = |case: &Case| case.connections.min(connections);
+    let wanted = |case: &Case| (case.connections)().min(connections);
     let (mut free, mut running, mut goes_on) = (connections, 0, true);
     thread::scope(|scope| {
         loop {
@@ -184,7 +184,7 @@ fn why_not(case: &Case, subject: &Subject, how: Run) -> Option<String> {
     if is_plain && ABOUT_TLS.iter().any(|which| case.is_named_by(which)) {
         return Some("the case is about TLS, and the URL begins with ws://".to_owned());
     }
-    let (limits, sessions) = (subject.limits(), case.connections as u64);
+    let (limits, sessions) = (subject.limits(), (case.connections)() as u64);
     let is_usual = case.isolation <= Isolation::Alone;
     let why = if is_usual && limits.filelimit.is_some_and(|limit| limit < FEW) {
         "the server allows too few connections before the upgrade (max-pending-connections)"

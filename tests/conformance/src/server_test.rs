@@ -48,7 +48,7 @@ impl ServerTest {
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             markers: 0,
             sent: Arc::default(),
-            connections_most: case.connections,
+            connections_most: (case.connections)(),
             is_shared: case.isolation == Isolation::Any,
             is_disruptive: case.isolation == Isolation::Disruptive,
         }

@@ -14,7 +14,8 @@ use crate::{clause, player};
 pub(super) fn cases() -> Vec<Case> {
     static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
         let cases = |(name, text): &(&str, &str)| {
-            parse(text).unwrap_or_else(|error| panic!("spec/vectors/cases/{name}: {error}"))
+            parse(text, to_case)
+                .unwrap_or_else(|error| panic!("spec/vectors/cases/{name}: {error}"))
         };
         FILES.iter().flat_map(cases).collect()
     });
@@ -28,18 +29,18 @@ pub(super) fn cases() -> Vec<Case> {
 pub fn read(file: &Path) -> Result<Vec<Case>, String> {
     let bytes = NamedFile::new("--cases", file).read_text(1 << 20, "a file of cases")?;
     let text = String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".to_owned());
-    let cases = text.and_then(|text| parse(&text));
+    let cases = text.and_then(|text| parse(&text, checked));
     cases.map_err(|error| format!("{}: {error}", file.display()))
 }
 
-fn parse(text: &str) -> Result<Vec<Case>, String> {
+fn parse(text: &str, convert: fn(Script) -> Result<Case, String>) -> Result<Vec<Case>, String> {
     let (mut cases, mut ids) = (Vec::new(), HashSet::new());
     for script in mles_cases::read(text)? {
         let id = script.id().to_owned();
         if !ids.insert(id.clone()) {
             return Err(format!("case {id}: an earlier case has the same id"));
         }
-        cases.push(checked(script).map_err(|error| format!("case {id}: {error}"))?);
+        cases.push(convert(script).map_err(|error| format!("case {id}: {error}"))?);
     }
     match cases.is_empty() {
         true => Err("the file has no cases".into()),
@@ -48,6 +49,12 @@ fn parse(text: &str) -> Result<Vec<Case>, String> {
 }
 
 fn checked(script: Script) -> Result<Case, String> {
+    let case = to_case(script.clone())?;
+    Ok(case.connections(connections(&script)?))
+}
+
+/// Expands the steps only if the case runs, because doing that for all cases delays the start.
+fn to_case(script: Script) -> Result<Case, String> {
     let head = script.head.clone();
     let clauses: Vec<_> = head.text("clause").unwrap_or_default().split(' ').collect();
     if let Some(unknown) = clauses.iter().find(|id| clause::find(id).is_none()) {
@@ -56,8 +63,9 @@ fn checked(script: Script) -> Result<Case, String> {
     if !script.id().starts_with(&format!("{}/", clauses[0])) {
         return Err(format!("the id must begin with {}/", clauses[0]));
     }
-    let connections = connections(&script)?;
     let script = Arc::new(script);
+    let counted = script.clone();
+    let count = LazyLock::new(move || connections(&counted).expect("a built-in case is valid"));
     let played = script.clone();
     let case = match head.members.get("lists").or(head.members.get("rules")) {
         Some(_) => dialer_case(script.id(), move |dialer| {
@@ -70,8 +78,8 @@ fn checked(script: Script) -> Result<Case, String> {
     };
     let mut case = case
         .title(head.text("given").unwrap_or_default())
-        .connections(connections)
         .lasts(move |limits| script.lasts(&player::server_with(limits)));
+    case.connections = Arc::new(move || *count);
     case.wrong = head.text("wrong").map(Into::into);
     case.is_should = head.is("should");
     case.first = head.text("first").map(step_number).transpose()?;
@@ -105,4 +113,16 @@ fn step_number(name: &str) -> Result<usize, String> {
     let names: Vec<_> = STEPS.iter().map(|step| step.name).collect();
     let found = names.iter().position(|known| *known == name);
     found.ok_or_else(|| format!("\"first\" must be one of: {}", names.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_built_in_cases_pass_the_checks_for_a_users_file() {
+        for (name, text) in FILES {
+            assert_eq!(parse(text, checked).err(), None, "{name}");
+        }
+    }
 }

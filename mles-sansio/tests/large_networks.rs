@@ -81,14 +81,19 @@ impl Slow {
     /// Assigns a delay to each new packet and dial.
     fn note(&mut self) {
         let (net, arrivals) = (&self.net, &mut self.arrivals);
-        arrivals.retain(|(wire, _), _| net.wires.contains_key(wire));
+        arrivals.retain(|(id, side), known| {
+            let wire = net.wires.get(id);
+            known.truncate(wire.map_or(0, |wire| wire[*side].packets.len()));
+            !known.is_empty()
+        });
         let mut new = Vec::new();
         for (id, wire) in &net.wires {
+            if wire[0].packets.is_empty() && wire[1].packets.is_empty() {
+                continue;
+            }
             for (side, pipe) in wire.iter().enumerate() {
-                let known = arrivals.entry((*id, side)).or_default();
-                known.truncate(pipe.packets.len());
-                let link = is_link(net, wire);
-                new.extend((known.len()..pipe.packets.len()).map(|_| (*id, side, link)));
+                let known = arrivals.get(&(*id, side)).map_or(0, VecDeque::len);
+                new.extend((known..pipe.packets.len()).map(|_| (*id, side, is_link(net, wire))));
             }
         }
         for (id, side, link) in new {

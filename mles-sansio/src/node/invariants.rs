@@ -71,7 +71,8 @@ impl Node {
             + self.bridges.connections()
             + self.subscribers.count()
             + self.cx.channels.len();
-        if size > 64 && !self.events.is_multiple_of(size as u64) {
+        // The interval is a power of two, because the size itself can keep pace with the events.
+        if size > 64 && !self.events.is_multiple_of(1 << size.ilog2()) {
             return;
         }
 

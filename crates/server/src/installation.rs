@@ -33,6 +33,10 @@ pub(crate) struct Installation {
 }
 
 pub(crate) struct Service {
+    #[cfg_attr(
+        not(feature = "history"),
+        expect(dead_code, reason = "only the commands for stored messages need it")
+    )]
     pub(crate) user: Option<String>,
     variables: BTreeMap<String, String>,
 }

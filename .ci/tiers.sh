@@ -62,7 +62,8 @@ readme_tests() {
 tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root::
-    tests --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
+    # With --lib, Cargo would compile the unit tests of the core again.
+    tests --exclude mles-sansio --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
     tests --test ports --test node -- --ignored
 }
 

@@ -212,7 +212,7 @@ soak() {
     tests --test servers -- --ignored soak::
 }
 
-# With the packaged build, because the code of a debug build takes much of a small limit.
+# With the profile of the packages, because the code of a debug build takes much of a small limit.
 memory_limit() {
     cargo build --profile dist --locked --package runtime-smol
     $venv/bin/python -B tests/memory/run.py target/dist/mles

@@ -129,11 +129,8 @@ impl<'a> Scope<'a> {
             None if expression.contains(' ') => self.compute(expression)?.into(),
             None => self.variable(expression)?,
         };
-        self.spend(
-            value
-                .as_str()
-                .map_or_else(|| value.to_string().len(), str::len),
-        )?;
+        let quoted_length = value.as_str().map(|text| text.len() + 2);
+        self.spend(quoted_length.unwrap_or_else(|| value.to_string().len()))?;
         Ok(value)
     }
 

@@ -58,9 +58,9 @@ impl ServerTest {
         &self.transcript
     }
 
-    /// Displaces the large messages of a case that has ended. Otherwise the cases would reach the
+    /// Displaces the large messages in the channel of a case. Otherwise the cases would reach the
     /// total byte limit together, and the server could evict from any channel (M3.7).
-    pub(crate) fn sweep(mut self) -> Judged {
+    pub(crate) fn sweep(&mut self) -> Judged {
         const LARGE: usize = 256 << 10;
         const MESSAGES_MAX: u64 = 1000;
         let count = self.limits().limit;
@@ -68,8 +68,10 @@ impl ServerTest {
             return Ok(());
         }
 
-        self.transcript = Transcript::new();
-        let mut sweeper = self.join("sweeper")?;
+        let transcript = std::mem::replace(&mut self.transcript, Transcript::new());
+        let joined = self.join("sweeper");
+        self.transcript = transcript;
+        let mut sweeper = joined?;
         (0..count).try_for_each(|_| sweeper.say("."))?;
         sweeper.leave();
         Ok(())

@@ -213,6 +213,23 @@ fn servers_behind_proxies_are_right() {
     }
 }
 
+#[test]
+#[ignore = "sends about 200 MB through two proxies"]
+fn a_slow_member_is_judged_behind_large_buffers() {
+    let mut cases = server_cases();
+    cases.retain(|case| case.is_meant_by("L2.6/stays-a-member") || case.is_meant_by("L2.7/prefix"));
+    assert_eq!(cases.len(), 3);
+
+    let proxy = |server| {
+        Some(Proxy::start(server, Entry::default(), Hooks::default).over(Manner::Buffered))
+    };
+    let judge = |right: &Right, case: &Case| {
+        let verdict = until_right(|| right.judge(case, "", proxy));
+        not_passed(&verdict, "a server behind large buffers")
+    };
+    assert_none(&tried(&STD, CALM, cases, |case| case, judge));
+}
+
 /// Takes a client over that offers protocols, and not http/1.1: the handshake is completed, and the connection ends right
 /// behind it.
 fn ends_behind_the_handshake(client: &TcpStream) -> bool {

@@ -18,6 +18,8 @@ pub(crate) enum Manner {
     Late(Duration),
     /// The first bytes of each direction arrive in pieces of so many.
     Pieces(usize),
+    /// Up to 32 MiB wait for a client that does not read.
+    Buffered,
 }
 
 /// How much of each direction arrives in pieces.
@@ -48,7 +50,10 @@ type Sent = (Instant, Vec<u8>);
 
 /// One direction of a connection.
 fn lead(from: &TcpStream, to: &TcpStream, manner: Manner) {
-    let (sender, receiver) = sync_channel(UNDER_WAY);
+    let (sender, receiver) = sync_channel(match manner {
+        Manner::Buffered => 2048,
+        Manner::Late(_) | Manner::Pieces(_) => UNDER_WAY,
+    });
     let (from, to) = (from.try_clone().unwrap(), to.try_clone().unwrap());
     thread::spawn(move || takes(from, &sender));
     thread::spawn(move || {
@@ -85,7 +90,7 @@ fn gives(mut to: &TcpStream, manner: Manner, receiver: &Receiver<Sent>) -> std::
                 applied("pieces");
                 bytes.chunks(size).try_for_each(|it| to.write_all(it))?;
             }
-            Manner::Pieces(_) | Manner::Late(_) => to.write_all(&bytes)?,
+            Manner::Pieces(_) | Manner::Late(_) | Manner::Buffered => to.write_all(&bytes)?,
         }
         given += bytes.len();
     }

@@ -4,7 +4,7 @@ use std::thread;
 use std::time::Duration;
 
 use super::stall::{
-    Drained, Stall, flood, flooded_and_read, flooded_in_a_replay, history, outbox, overflow,
+    Before, Drained, Stall, flood, flooded_and_read, history, large_flood, outbox, overflow,
 };
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::ServerTest;
@@ -90,22 +90,35 @@ fn closed_with_4008(test: &mut ServerTest) -> Judged {
 
 fn stays_a_member(test: &mut ServerTest) -> Judged {
     const A_WHILE: Duration = Duration::from_millis(500);
-    let mut stall = flooded(test).map_err(Stop::on_the_way)?;
-    for text in ["still here", "after a while", "after a while more"] {
-        stall.alice.say(text)?;
-        stall.bob.hears(text)?;
-        thread::sleep(A_WHILE);
-    }
-    let drained = stall.read(test).map_err(Stop::on_the_way)?;
-    has_lagged(&stall, &drained)
+    let drained = until_lagging(test, |test, bytes| {
+        let mut stall = Stall::open(test).map_err(Stop::on_the_way)?;
+        stall.flood(test, bytes).map_err(Stop::on_the_way)?;
+        for text in ["still here", "after a while", "after a while more"] {
+            stall.alice.say(text)?;
+            stall.bob.hears(text)?;
+            thread::sleep(A_WHILE);
+        }
+        let drained = stall.read(test).map_err(Stop::on_the_way)?;
+        Ok((drained.loads < stall.sent()).then_some(drained))
+    });
+    drained.map(drop)
 }
 
-fn has_lagged(stall: &Stall, drained: &Drained) -> Judged {
-    let why = "the slow member received every message, so it never became lagging";
-    match drained.loads < stall.sent() {
-        true => Ok(()),
-        false => Err(Stop::Inconclusive(why.into())),
+/// `attempt` floods a slow member with a number of bytes, and returns `None` if the member has
+/// received them all. It is then repeated with more bytes.
+fn until_lagging(
+    test: &mut ServerTest,
+    attempt: impl Fn(&mut ServerTest, u64) -> Judged<Option<Drained>>,
+) -> Judged<Drained> {
+    outbox(test)?;
+    if let Some(drained) = attempt(test, flood(test))? {
+        return Ok(drained);
     }
+
+    test.sweep().map_err(Stop::on_the_way)?;
+    test.channel = test.another_channel();
+    let why = "the slow member received every message, so it never became lagging";
+    attempt(test, large_flood(test))?.ok_or_else(|| Stop::Inconclusive(why.into()))
 }
 
 fn prefix(test: &mut ServerTest) -> Judged {
@@ -121,8 +134,12 @@ fn ends_with_a_frame(drained: &Drained) -> Judged {
 }
 
 fn prefix_with_replay(test: &mut ServerTest) -> Judged {
-    let (mut stall, _) = flooded_in_a_replay(test, history(test)?)?;
-    let drained = stall.read(test)?;
-    has_lagged(&stall, &drained)?;
+    let size = history(test)?;
+    let drained = until_lagging(test, |test, bytes| {
+        let mut stall = Before::filled(test, size)?.joined(test)?;
+        stall.flood(test, bytes).map_err(Stop::on_the_way)?;
+        let drained = stall.read(test)?;
+        Ok((drained.loads < stall.sent()).then_some(drained))
+    })?;
     ends_with_a_frame(&drained)
 }

@@ -147,6 +147,11 @@ pub(super) fn flood(test: &ServerTest) -> u64 {
     2 * test.limits().outbox + (8 << 20)
 }
 
+/// For a second attempt. Linux can buffer 40 MiB for a session that passes through a proxy.
+pub(super) fn large_flood(test: &ServerTest) -> u64 {
+    5 * flood(test)
+}
+
 impl Stall {
     /// Three members who have heard all that there is to hear; from now on alice does not read.
     pub(in crate::cases) fn open(test: &mut ServerTest) -> Judged<Self> {
@@ -412,9 +417,7 @@ pub(super) fn overflow(test: &mut ServerTest) -> Judged<Drained> {
 pub(super) fn flooded_and_read(test: &mut ServerTest) -> Judged<Result<Drained, u64>> {
     outbox(test)?;
     let mut stall = Stall::open(test)?;
-    let first = flood(test);
-    // What is between judge and server may take more than usual.
-    for bytes in [first, 4 * first] {
+    for bytes in [flood(test), large_flood(test)] {
         stall.flood(test, bytes).map_err(Stop::on_the_way)?;
         let drained = stall.read(test)?;
         if drained.loads < stall.sent() {
@@ -423,7 +426,7 @@ pub(super) fn flooded_and_read(test: &mut ServerTest) -> Judged<Result<Drained, 
         // The numbers begin anew.
         stall.sent.clear();
     }
-    Ok(Err(4 * first))
+    Ok(Err(large_flood(test)))
 }
 
 /// Alice joins a history of this size, does not take it, and is flooded. Gives the number of messages in her replay too.

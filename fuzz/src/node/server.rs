@@ -9,7 +9,7 @@ use mles_sansio::control::{self, Filter, Quota, SendRate};
 use mles_sansio::feed::{self, Cursor};
 use mles_sansio::history::{self, Backlog, Deletion, Progress, Retention, Retentions};
 use mles_sansio::silence::{self, Expectations};
-use mles_sansio::{Config, Event, Input, Record, push};
+use mles_sansio::{Config, Event, Frame, Input, Record, push};
 
 use super::features::{Caller, FeatureStep, Rule, Secret};
 use super::peer::{Peer, PeerStep};
@@ -83,7 +83,7 @@ enum ServerStep {
     },
     TrustClock,
     Repair,
-    /// The store fails.
+    /// The store fails, and the server announces that problem.
     RepairLater,
     SetDefaultRate {
         messages: u8,
@@ -304,6 +304,8 @@ impl ServerStep {
             Self::RepairLater => {
                 runtime.handle(history::Input::StoreFailed);
                 runtime.handle(history::Input::RepairLater);
+                let alert = Frame::text("the disk is full");
+                runtime.handle(control::Input::Announce(NAMES[0].into(), alert));
             }
             Self::SetDefaultRate {
                 messages,

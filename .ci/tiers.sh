@@ -61,7 +61,8 @@ readme_tests() {
 # Tests that need more than Rust: Python, a certificate authority, a database, root.
 tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \
-        python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root::
+        python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root:: \
+        the_printed_commands_work_on_another_machine a_long_wait_ends_only_dead_connections
     # With --lib, Cargo would compile the unit tests of the core again.
     tests --exclude mles-sansio --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
     tests --test ports --test node -- --ignored

@@ -31,7 +31,7 @@ fn file_names_start_from_the_file(binary: &Binary) {
     drop(server.tls());
     // What can't be read says where it is named.
     std::fs::remove_file(dir.path().join("own.cert")).unwrap();
-    let ended = run(binary, &format!("--config {file}"));
+    let ended = run(binary, &format!("--config {file} --port 0"));
     ended.assert_error(&format!("error: {file}:2: tls-cert: can't read '"));
 }
 

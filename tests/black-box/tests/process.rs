@@ -73,10 +73,13 @@ fn refuses_to_start(binary: &Binary) {
 fn help_and_version(binary: &Binary) {
     let mut version = format!("{} {}", binary.name, env!("CARGO_PKG_VERSION"));
     let repository = concat!(env!("CARGO_MANIFEST_DIR"), "/../../.git");
-    if Path::new(repository).exists() {
-        let mut git = Command::new("git");
-        let git = git.args(["--git-dir", repository, "rev-parse", "HEAD"]);
-        let commit = String::from_utf8(git.output().unwrap().stdout).unwrap();
+    let mut git = Command::new("git");
+    git.args(["--git-dir", repository, "rev-parse", "HEAD"]);
+    // Without git, the build can't name the commit either.
+    if Path::new(repository).exists()
+        && let Ok(output) = git.output()
+    {
+        let commit = String::from_utf8(output.stdout).unwrap();
         version += &format!(" ({})", &commit[..9]);
     }
     for (flag, part) in [

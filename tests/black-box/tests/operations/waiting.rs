@@ -9,7 +9,10 @@ use socket2::{SockFilter, SockRef};
 
 use super::{ANNA, Operated};
 
-black_box::shared!(a_long_wait_ends_only_dead_connections);
+black_box::suite!(
+    #[ignore = "on some kernels, its socket filter needs root"]
+    a_long_wait_ends_only_dead_connections,
+);
 
 /// The largest message with 96 MiB. Two such messages have room.
 const LARGEST: usize = 2 << 20;

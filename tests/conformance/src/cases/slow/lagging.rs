@@ -105,7 +105,7 @@ fn stays_a_member(test: &mut ServerTest) -> Judged {
 }
 
 /// `attempt` floods a slow member with a number of bytes, and returns `None` if the member has
-/// received them all. It is then repeated with more bytes.
+/// received them all. The attempt is then repeated with more bytes.
 fn until_lagging(
     test: &mut ServerTest,
     attempt: impl Fn(&mut ServerTest, u64) -> Judged<Option<Drained>>,
@@ -115,7 +115,8 @@ fn until_lagging(
         return Ok(drained);
     }
 
-    test.sweep().map_err(Stop::on_the_way)?;
+    test.note("buffers have held all messages, so the case repeats with more");
+    let _ = test.sweep(); // Only later cases need the room.
     test.channel = test.another_channel();
     let why = "the slow member received every message, so it never became lagging";
     attempt(test, large_flood(test))?.ok_or_else(|| Stop::Inconclusive(why.into()))

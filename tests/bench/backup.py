@@ -55,7 +55,10 @@ def main() -> None:
     for divisor in 10, 1:
         with tempfile.TemporaryDirectory() as folder:
             results.append(peaks(options.program, Path(folder), options.texts // divisor, options.photos // divisor))
-    print("ratios of the peaks:", *(f"{large / small:.2f}" for small, large in zip(*results, strict=True)))
+    ratios = [large / small for small, large in zip(*results, strict=True)]
+    print("ratios of the peaks:", *(f"{ratio:.2f}" for ratio in ratios))
+    if max(ratios) > 1.5:
+        sys.exit("error: the memory of a command grows with the archive")
 
 
 if __name__ == "__main__":

@@ -204,15 +204,6 @@ impl Selection {
         }
     }
 
-    /// Exactly the selected messages.
-    #[cfg(feature = "history")]
-    pub(crate) fn into_runs(self) -> Vec<Deletion> {
-        self.runs
-            .into_values()
-            .flat_map(BTreeMap::into_values)
-            .collect()
-    }
-
     /// Joins runs that touch. For the oldest messages, one range for each server also covers its announcements.
     pub(crate) fn into_deletions(self, filter: &Filter) -> Vec<Deletion> {
         let mut deletions = Vec::<Deletion>::new();

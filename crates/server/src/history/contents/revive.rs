@@ -298,10 +298,10 @@ impl UsedIds {
 }
 
 /// For each channel and server, the first number of each range, and the highest number of the ranges up to that one.
-struct DeletedIds(HashMap<(Name, u64), Vec<(u64, u64)>>);
+pub(super) struct DeletedIds(HashMap<(Name, u64), Vec<(u64, u64)>>);
 
 impl DeletedIds {
-    fn new(deletions: &[Deletion]) -> Self {
+    pub(super) fn new(deletions: &[Deletion]) -> Self {
         let mut sorted = Vec::from_iter(deletions);
         sorted.sort_unstable_by_key(|deletion| deletion.range);
         let mut ids = Self(HashMap::new());
@@ -321,7 +321,7 @@ impl DeletedIds {
             .is_some_and(|(_, high)| id.number <= *high)
     }
 
-    fn contains(&self, channel: &Name, id: EntryId) -> bool {
+    pub(super) fn contains(&self, channel: &Name, id: EntryId) -> bool {
         self.0
             .get(&(channel.clone(), id.server))
             .is_some_and(|ranges| {

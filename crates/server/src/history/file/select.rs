@@ -28,7 +28,7 @@ pub(crate) fn select(
     }
 }
 
-fn select_from_window(
+pub(crate) fn select_from_window(
     connection: &Connection,
     filter: &Filter,
     visit: &mut dyn FnMut(Candidate<'_>),
@@ -48,7 +48,7 @@ fn select_from_window(
     Ok(())
 }
 
-fn select_from_archive(
+pub(crate) fn select_from_archive(
     connection: &Connection,
     folder: &Path,
     filter: &Filter,

@@ -42,7 +42,9 @@ def peaks(program: str, folder: Path, texts: int, photos: int) -> list[int]:
         found = [measure(label, command, folder) for label in ("first backup", "second backup")]
     first, second = ({photo.stat().st_ino for photo in saved.iterdir()} for saved in sorted(backups.glob("*/*-files")))
     print(f"  the second backup contains {len(second)} photos, and has written {len(second - first)} of them")
-    return [*found, measure("restore", [program, "restore", str(backups), "--config", str(new / "mles.toml")], new)]
+    command = [program, "restore", str(backups), "--config", str(new / "mles.toml")]
+    # The second restore compares the backup with the messages of the first one.
+    return [*found, measure("restore", command, new), measure("second restore", command, new)]
 
 
 def main() -> None:

@@ -2,7 +2,7 @@
 
 use std::net::TcpListener;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::certificate::{Certificate, KeyExchange, client_config};
 use crate::load::{Clients, Deliveries, Member, Protocol, Role};
@@ -68,7 +68,8 @@ fn the_sender_gets_a_receipt_for_each_message() {
     clients.send(0).unwrap();
 
     let mut received = [vec![], vec![]];
-    while received.iter().any(|frames| frames.len() < 2) {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    while received.iter().any(|frames| frames.len() < 2) && Instant::now() < deadline {
         let served = clients.serve(Duration::from_millis(100), &mut |client, payload| {
             received[client].push(payload.to_vec());
         });

@@ -49,7 +49,6 @@ pub(crate) fn add_column(connection: &Connection, table: &str) -> Result<(), Tro
 }
 
 /// The first values of a row.
-#[inline(always)]
 pub(crate) fn values<'a, const N: usize>(row: &'a Row<'_>) -> rusqlite::Result<[ValueRef<'a>; N]> {
     let mut values = [ValueRef::Null; N];
     for (column, value) in values.iter_mut().enumerate() {
@@ -63,6 +62,7 @@ fn mix(state: u64, word: u64) -> u64 {
     (state ^ word).wrapping_mul(FACTOR).rotate_left(29)
 }
 
+#[inline(always)]
 fn mix_bytes(mut state: u64, bytes: &[u8]) -> u64 {
     let (words, rest) = bytes.as_chunks();
     for word in words {

@@ -72,7 +72,10 @@ impl<'a> Channel<'a> {
         copy: impl FnOnce(&[u8]) -> Bytes,
     ) -> Result<Archived, Trouble> {
         let damaged = || Trouble::altered("archived");
-        let [ts, server, seq, uid, sent, size, payload, sum] = checksum::values(row)?;
+        // A loop would copy each value, because this crate is optimised for size.
+        let (ts, server, seq) = (row.get_ref(0)?, row.get_ref(1)?, row.get_ref(2)?);
+        let (uid, sent, size) = (row.get_ref(3)?, row.get_ref(4)?, row.get_ref(5)?);
+        let (payload, sum) = (row.get_ref(6)?, row.get_ref(7)?);
         let is_intact = checksum::matches(
             sum,
             &[Integer(self.id), server, seq, uid, sent, size, payload],

@@ -3,7 +3,7 @@
 
     tests/bench/backup.py target/dist/mles [--texts 1000000] [--photos 1000]
 
-A photo has 2 MB. The server runs during the backups. It needs GNU time, and three times the archive's size in $TMPDIR.
+A photo has 2 MB. The server runs during the backups. It needs GNU time, and four times the archive's size in $TMPDIR.
 """
 
 import argparse

@@ -56,33 +56,106 @@ pub(crate) fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
 
 #[cfg(test)]
 mod tests {
+    use std::path::PathBuf;
+
     use black_box::TempDir;
+    use mles_sansio::history::{Deletion, IdRange};
     use rusqlite::Connection;
 
     use super::*;
     use crate::history::file::{archive, tables};
 
-    fn write_archive(path: &Path, channel_id: i64, numbers: &[i64]) {
-        let file = Connection::open(path).unwrap();
-        tables::create_tables(&file).unwrap();
-        archive::create_tables(&file).unwrap();
-        let keep = "INSERT INTO kept (id, name, retention) VALUES (?, 'club', 'forever')";
-        file.execute(keep, [channel_id]).unwrap();
-        for number in numbers {
-            let insert = "INSERT INTO archived (channel, ts, server, seq, uid, payload) \
-                VALUES (?, 1, 1, ?, 'alice', 'hello')";
-            file.execute(insert, [channel_id, *number]).unwrap();
+    struct HistoryFile {
+        path: PathBuf,
+        connection: Connection,
+    }
+
+    impl HistoryFile {
+        /// The channels get their ids in this order.
+        fn new(path: PathBuf, channels: [&str; 2]) -> Self {
+            let connection = Connection::open(&path).unwrap();
+            tables::create_tables(&connection).unwrap();
+            archive::create_tables(&connection).unwrap();
+            for name in channels {
+                let add = "INSERT INTO channel (name) VALUES (?)";
+                connection.execute(add, [name]).unwrap();
+                let keep = "INSERT INTO kept (name, retention) VALUES (?, 'forever')";
+                connection.execute(keep, [name]).unwrap();
+            }
+            Self { path, connection }
         }
+
+        fn add_to_archive(&self, channel: &str, server: i64, numbers: &[i64]) {
+            let insert = "INSERT INTO archived (channel, ts, server, seq, uid, payload) \
+                SELECT id, 1, ?, ?, 'alice', 'hello' FROM kept WHERE name = ?";
+            for number in numbers {
+                let values = (server, number, channel);
+                assert_eq!(self.connection.execute(insert, values), Ok(1));
+            }
+        }
+
+        fn add_to_window(&self, channel: &str, server: u128, numbers: &[i64]) {
+            let insert = "INSERT INTO entry (channel, ts, origin, seq, uid, payload) \
+                SELECT id, 1, ?, ?, 'alice', 'hello' FROM channel WHERE name = ?";
+            // A message's id contains the first 48 bits of its origin.
+            let origin = (server << 80).to_be_bytes();
+            for number in numbers {
+                let values = (origin, number, channel);
+                assert_eq!(self.connection.execute(insert, values), Ok(1));
+            }
+        }
+    }
+
+    fn old_and_new(folder: &TempDir) -> (HistoryFile, HistoryFile) {
+        let old = HistoryFile::new(folder.path().join("old.db"), ["club", "home"]);
+        let new = HistoryFile::new(folder.path().join("new.db"), ["home", "club"]);
+        (old, new)
     }
 
     #[test]
     fn archives_are_compared_by_channel_name_and_message_id() {
         let folder = TempDir::new();
-        let [old, new] = ["old.db", "new.db"].map(|name| folder.path().join(name));
-        write_archive(&old, 1, &[1, 3, 5, 7]);
-        write_archive(&new, 2, &[1, 4, 5]);
+        let (old, new) = old_and_new(&folder);
+        old.add_to_archive("club", 1, &[1, 3, 5, 7]);
+        new.add_to_archive("club", 1, &[1, 5]);
+        new.add_to_archive("home", 1, &[3]);
+        new.add_to_archive("club", 2, &[7, 8]);
 
-        assert_eq!(count_lacking(&old, &new).unwrap(), 2);
-        assert_eq!(count_lacking(&new, &old).unwrap(), 1);
+        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 2);
+        assert_eq!(count_lacking(&new.path, &old.path).unwrap(), 3);
+    }
+
+    #[test]
+    fn a_message_in_both_the_window_and_the_archive_counts_once() {
+        let folder = TempDir::new();
+        let (old, new) = old_and_new(&folder);
+        old.add_to_archive("club", 1, &[1, 2]);
+        old.add_to_window("club", 1, &[2, 3]);
+
+        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 3);
+    }
+
+    #[test]
+    fn a_message_can_move_between_the_window_and_the_archive() {
+        let folder = TempDir::new();
+        let (old, new) = old_and_new(&folder);
+        old.add_to_archive("club", 1, &[1]);
+        old.add_to_window("club", 1, &[2]);
+        new.add_to_window("club", 1, &[1]);
+        new.add_to_archive("club", 1, &[2]);
+
+        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 0);
+    }
+
+    #[test]
+    fn a_deleted_message_is_not_lacking() {
+        let folder = TempDir::new();
+        let (old, new) = old_and_new(&folder);
+        old.add_to_archive("club", 1, &[1, 2]);
+        old.add_to_window("club", 1, &[3]);
+        let deletion = Deletion::new("club".into(), IdRange::new(1, 2, 3), 1);
+        tables::deletions::record(&new.connection, &[deletion]).unwrap();
+
+        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 1);
     }
 }

@@ -75,9 +75,10 @@ fn help_and_version(binary: &Binary) {
     let repository = concat!(env!("CARGO_MANIFEST_DIR"), "/../../.git");
     let mut git = Command::new("git");
     git.args(["--git-dir", repository, "rev-parse", "HEAD"]);
-    // Without git, the build can't name the commit either.
+    // If git is missing or fails, the build can't name the commit either.
     if Path::new(repository).exists()
         && let Ok(output) = git.output()
+        && output.status.success()
     {
         let commit = String::from_utf8(output.stdout).unwrap();
         version += &format!(" ({})", &commit[..9]);

@@ -148,14 +148,16 @@ mod tests {
     }
 
     #[test]
-    fn a_deleted_message_is_not_lacking() {
+    fn a_deletion_excuses_only_the_messages_of_its_channel() {
         let folder = TempDir::new();
         let (old, new) = old_and_new(&folder);
         old.add_to_archive("club", 1, &[1, 2]);
         old.add_to_window("club", 1, &[3]);
+        old.add_to_archive("home", 1, &[2, 3]);
         let deletion = Deletion::new("club".into(), IdRange::new(1, 2, 3), 1);
         tables::deletions::record(&new.connection, &[deletion]).unwrap();
 
-        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 1);
+        // Message 1 of `club`, and both messages of `home`.
+        assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 3);
     }
 }

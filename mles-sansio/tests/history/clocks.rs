@@ -85,6 +85,13 @@ fn a_damaged_file_with_later_dates_ends_the_trust_in_the_clock() {
         server.step(Input::RestoreTime { trusted, newest });
     }
     assert!(server.world.node.clock_lag(server.world.now) > Some(399 * 24 * HOUR));
+
+    // A server that still trusted its first clock would take the step back for the end of an error.
+    server.world.now.unix += 400 * DAY;
+    server.post("m1");
+    server.world.now.unix -= 400 * DAY;
+    server.post("m2");
+    assert_eq!(correction(&server), None);
 }
 
 /// V8.1, V8.2

@@ -196,6 +196,24 @@ fn a_waiting_urgent_alarm_yields_neither_to_a_lower_priority_nor_to_an_update() 
 
 /// N2.7
 #[test]
+fn a_loud_update_takes_the_place_of_its_waiting_first_version() {
+    let mut host = host();
+    let hub = host.join("hub", "room", "", &Value::Null);
+    (0..10).for_each(|_| host.event(text(hub, "door (priority high)")));
+    host.take();
+
+    host.event(text(hub, "warm (tags sid~t) (priority high)"));
+    let first = newest(&host);
+    let update = format!("hot (tags sid~t) (priority urgent) (corrects {first})");
+    host.event(text(hub, &update));
+    assert_eq!(host.take(), NOTHING);
+
+    host.wait(DAY);
+    assert_eq!(host.take(), ["phone room hub: hot (1)"]);
+}
+
+/// N2.7
+#[test]
 fn high_alarms_do_not_take_the_slot_of_an_urgent_one() {
     let mut host = host();
     let mut slots = (0..13).map(|count| {

@@ -76,7 +76,7 @@ fn a_damaged_file_does_not_replace_a_stored_trusted_time() {
     assert!(server.post("m1")[0].ts >= START + DAY);
 }
 
-/// V8.1
+/// V8.1, V8.3
 #[test]
 fn a_damaged_file_with_later_dates_ends_the_trust_in_the_clock() {
     let mut server = Server::new(9);
@@ -86,7 +86,7 @@ fn a_damaged_file_with_later_dates_ends_the_trust_in_the_clock() {
     }
     assert!(server.world.node.clock_lag(server.world.now) > Some(399 * 24 * HOUR));
 
-    // A server that still trusted its first clock would take the step back for the end of an error.
+    // A server that still had a trusted time would correct the dates when its clock goes back.
     server.world.now.unix += 400 * DAY;
     server.post("m1");
     server.world.now.unix -= 400 * DAY;

@@ -3,8 +3,8 @@
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -68,10 +68,19 @@ pub(crate) struct State {
     synced: Log,
     /// Whether a checkpoint may have failed halfway. SQLite has synced the log before it.
     has_partial_write: bool,
+    /// The number of calls of [`Machine::with_disk`] in which the disk has refused a write.
+    refusals: u64,
+}
+
+/// What a disk had accepted and refused at one moment.
+#[derive(Debug)]
+pub(crate) struct DiskSnapshot {
+    log: Log,
+    refusals: u64,
 }
 
 /// The valid part of a write-ahead log.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, PartialEq)]
 struct Log {
     salt: Vec<u8>,
     length: usize,
@@ -137,8 +146,26 @@ impl Machine {
         let limit = (self.clock.now() < state.full_disk).then_some(state.file_limit);
         state.has_partial_write |= limit > Some(0);
         drop(state);
+
         let _limit = limit.map(FileLimit::set);
-        work()
+        IS_REFUSED.store(false, Ordering::Relaxed);
+        let result = work();
+        lock(&self.state).refusals += u64::from(IS_REFUSED.load(Ordering::Relaxed));
+        result
+    }
+
+    pub(crate) fn snapshot(&self) -> DiskSnapshot {
+        DiskSnapshot {
+            log: Log::read(&self.folder.join("history.db-wal")),
+            refusals: lock(&self.state).refusals,
+        }
+    }
+
+    /// Whether the log has changed, and every write has succeeded. A full disk still accepts
+    /// writes below [`State::file_limit`].
+    pub(crate) fn has_written_without_error_since(&self, earlier: &DiskSnapshot) -> bool {
+        let current = self.snapshot();
+        current.refusals == earlier.refusals && current.log != earlier.log
     }
 
     pub(crate) fn note_sync(&self, log: &Path) {
@@ -180,6 +207,15 @@ impl Machine {
         self.note_sync(&path);
         loses
     }
+}
+
+/// Set when a write exceeds a [`FileLimit`].
+static IS_REFUSED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+
+/// Makes SIGXFSZ set [`IS_REFUSED`]. By default, that signal ends the process.
+pub(crate) fn handle_refused_writes() {
+    signal_hook::flag::register(signal_hook::consts::SIGXFSZ, Arc::clone(&IS_REFUSED))
+        .expect("the signal can be handled");
 }
 
 /// Makes writes fail until it is dropped. The limit applies to the whole process.

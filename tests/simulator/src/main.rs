@@ -8,8 +8,6 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use clap::error::ErrorKind;
@@ -168,12 +166,7 @@ fn main() -> ExitCode {
     options.write_junit("");
     let known = KnownFailures::read(options.except.clone(), &options.except_file, options.goal)
         .unwrap_or_else(refuse);
-    // A full disk is a limit on file sizes. With a handler for its signal, a write fails and the process continues.
-    signal_hook::flag::register(
-        signal_hook::consts::SIGXFSZ,
-        Arc::new(AtomicBool::new(false)),
-    )
-    .expect("the signal can be handled");
+    machine::handle_refused_writes();
     let memory = Some(PathBuf::from("/dev/shm"))
         .filter(|folder| folder.is_dir() && std::env::var_os("TMPDIR").is_none());
     let folder = memory

@@ -277,7 +277,7 @@ impl Ledger<'_> {
     }
 
     /// Whether the kept channels of a server may have exceeded their limit up to a time.
-    pub(super) fn may_fill_archive(&self, (server, time): (usize, Time)) -> bool {
+    pub(crate) fn may_fill_archive(&self, (server, time): (usize, Time)) -> bool {
         let keep = &self.setup.servers[server].keep;
         let kept = self
             .accepted_until(time)

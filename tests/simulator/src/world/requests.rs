@@ -45,6 +45,8 @@ impl World<'_> {
             self.receipt(process, message),
         );
         let had_errors = !self.errors(process).is_empty();
+        let machine = self.servers[server].machine.clone();
+        let before = machine.snapshot();
         let result = self.request(server, |services, _| {
             services.publish(caller(channel, Key::Operator), frame)
         });
@@ -56,15 +58,12 @@ impl World<'_> {
             receipt,
         );
         self.count(Rare::PostIsNotStored, !is_stored);
-        // A healthy archive leaves out a payload above its size limit.
-        let fits = self
-            .setup
-            .limits
-            .archive_bytes
-            .is_none_or(|limit| size as u64 <= limit);
+        // An archive that works can still drop a payload because of its size limit.
+        let may_be_evicted = self.ledger.may_fill_archive((server, self.now()))
+            && machine.has_written_without_error_since(&before);
         if is_stored {
             self.ledger.promise(message, server, true);
-        } else if receipt.is_kept && fits {
+        } else if receipt.is_kept && !may_be_evicted {
             self.check_status_of_failed_write(process, had_errors);
         }
     }

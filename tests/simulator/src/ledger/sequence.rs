@@ -2,8 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Delivery, Gap, Ledger, Message, Reader, Violation};
+use super::{Accepted, Delivery, Gap, Id, Ledger, Message, Reader, Violation};
 use crate::plan::{Action, Kind};
+
+impl Reader {
+    /// The delivery whose id a poller has sent to open the connection of `delivery`.
+    fn resumed_after(&self, delivery: &Delivery) -> Option<&Delivery> {
+        let mut deliveries = self.deliveries.iter();
+        deliveries.rfind(|other| other.connected_at < delivery.connected_at)
+    }
+
+    /// Whether a poller has resumed with an id that precedes both deliveries in their origin's
+    /// order, so that the server must send both messages (Q4.2). This happens if a replay with
+    /// repeats is cut off. The step back to that id is checked at its own delivery.
+    fn resumes_before(&self, earlier: &Delivery, delivery: &Delivery) -> bool {
+        self.resumed_after(delivery).is_some_and(|last| {
+            let follows = |id: Id| id.origin == last.id.origin && id.number > last.id.number;
+            follows(earlier.id) && follows(delivery.id)
+        })
+    }
+}
 
 impl Ledger<'_> {
     pub(super) fn check_sequence(&self, reader: &Reader) -> Result<(), Violation> {
@@ -56,18 +74,18 @@ impl Ledger<'_> {
         !reader.setup.kind.is_snapshot() && reader.gaps.iter().any(is_between)
             || reader.setup.kind == Kind::Poller
                 && reader.deliveries[earlier].connected_at != delivery.connected_at
-                && self.has_uncertain_id(reader, delivery)
+                && (self.has_uncertain_id(reader, delivery)
+                    || reader.resumes_before(&reader.deliveries[earlier], delivery))
     }
 
     /// Whether the id with which a poller has resumed does not show that the poller has a message.
     fn has_uncertain_id(&self, reader: &Reader, delivery: &Delivery) -> bool {
-        let mut earlier = reader.deliveries.iter();
-        let Some(last) = earlier.rfind(|other| other.connected_at < delivery.connected_at) else {
+        let Some(last) = reader.resumed_after(delivery) else {
             return false;
         };
         let copies = |delivery: &Delivery| self.messages[delivery.message].copies.iter();
         let mut receipts = copies(last).flat_map(|copy| &copy.receipts);
-        // Exception 2: the id's message is late, or the server has lost it.
+        // Exception 2: the id's message is late, or the server has lost or deleted it.
         let is_late = last.date <= delivery.date && last.id.origin != delivery.id.origin;
         let is_lost =
             receipts.any(|it| it.server == last.server && it.is_forgotten()) || self.is_gone(last);

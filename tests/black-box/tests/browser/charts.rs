@@ -66,7 +66,10 @@ pub(super) fn readings_become_a_chart(binary: &Binary) {
     tab.run("document.activeElement.blur()");
 
     publish(&server, [r#"{"<b>rpm</b>":1200,"state":"on"}"#]);
-    wait_for_charts(&tab, "Reading=21.5~°C; <b>rpm</b>=1,200");
+    // WebKit takes its locale from the environment, and the locale `C` does not group digits.
+    let rpm = tab.value("(1200).toLocaleString()");
+    let rpm = rpm.as_str().unwrap();
+    wait_for_charts(&tab, &format!("Reading=21.5~°C; <b>rpm</b>={rpm}"));
 
     publish(&server, ["Too hot (priority high)"]);
     tab.wait_for("document.querySelector('.message.high')?.checkVisibility()");

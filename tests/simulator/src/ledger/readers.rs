@@ -30,6 +30,8 @@ pub(super) struct Delivery {
     pub(super) at: Time,
     pub(super) server: usize,
     pub(super) connected_at: Time,
+    /// Whether it has arrived after the end of the replay.
+    pub(super) is_live: bool,
 }
 
 /// At the time `at`, a reader has passed everything that a server had before `until`.
@@ -183,6 +185,7 @@ impl Ledger<'_> {
             at,
             server,
             connected_at,
+            is_live: reader.is_caught_up,
         });
     }
 

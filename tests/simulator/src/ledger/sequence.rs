@@ -94,7 +94,25 @@ impl Ledger<'_> {
             || copies(last)
                 .chain(copies(delivery))
                 .any(Accepted::is_misdated);
-        is_late || is_lost && last.id.origin != delivery.id.origin || is_misdated
+        // Even a lost id covers the older messages of its origin, but only in the replay (Q4.2).
+        let is_restored = self.is_restored_live(last, delivery);
+        is_late || is_lost && last.id.origin != delivery.id.origin || is_restored || is_misdated
+    }
+
+    /// Whether the server had lost both messages when the poller resumed with the id of `last`,
+    /// and has got the message of `delivery` back later, and has sent it after the replay.
+    fn is_restored_live(&self, last: &Delivery, delivery: &Delivery) -> bool {
+        let resumed_at = delivery.connected_at;
+        let receipts = |of: &Delivery| {
+            let copies = self.messages[of.message].copies.iter();
+            let receipts = copies.flat_map(|copy| &copy.receipts);
+            receipts.filter(|receipt| receipt.server == delivery.server)
+        };
+        let was_lost = |of| receipts(of).any(|receipt| receipt.is_forgotten_at(resumed_at));
+        delivery.is_live
+            && was_lost(last)
+            && was_lost(delivery)
+            && receipts(delivery).any(|receipt| receipt.at >= resumed_at)
     }
 
     /// Whether the final pages of a delivery's server lack its message.

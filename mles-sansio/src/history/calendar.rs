@@ -170,6 +170,13 @@ impl Calendar {
         !doubt.is_harmless
     }
 
+    /// Includes the date of a loss in the next correction (V8.3). The runtime dates a loss by the
+    /// clock, and the clock may be set back before the next `observe`. The date is limited to the
+    /// latest time that the clock has shown in this run.
+    pub(crate) fn note_date_of_loss(&mut self, date: u64, now: Now) {
+        self.latest = self.latest.max(date.min(self.shown.max(now.unix)));
+    }
+
     /// The least that the clock has been ahead of the trusted time since its jump, or 0.
     #[inline]
     pub(crate) fn least_error(&self) -> u64 {

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{Deletion, IdRange, Input, TrustedTime};
-use mles_sansio::{DateCorrection, Output};
+use mles_sansio::history::{Deletion, IdRange, Input, Loss, TrustedTime};
+use mles_sansio::{DateCorrection, Name, Output};
 use serde_json::json;
 
 use super::harness::{A, B, HOUR, Server, caller, record, rule};
@@ -275,6 +275,48 @@ fn only_an_error_that_has_changed_causes_a_gap_notice() {
         server.post("m3");
         assert_eq!(server.replay(json!({"start": start})), expected);
     }
+}
+
+/// The clock is a day ahead at the start, and dates a loss. The node gets that loss either before
+/// or after the clock is set right.
+fn after_a_misdated_loss(is_clock_right: bool) -> Server {
+    let mut server = Server::new(9);
+    let right = server.world.now.unix;
+    server.world.now.unix += DAY;
+    server.step(Input::RestoreTime {
+        trusted: Some(TrustedTime::at(START)),
+        newest: START,
+    });
+    if is_clock_right {
+        server.world.now.unix = right;
+    }
+    let loss = Loss::new(Name::default(), A, 1, right + DAY);
+    server.step(Input::RestoreLoss(loss));
+    server.world.now.unix = right;
+    server.post("m1");
+    server
+}
+
+/// V2.5, V8.3
+#[test]
+fn a_loss_is_corrected_even_if_no_message_has_a_wrong_date() {
+    for is_clock_right in [false, true] {
+        let mut server = after_a_misdated_loss(is_clock_right);
+        server.world.advance(HOUR);
+        let start = server.world.now.unix;
+        server.post("m2");
+        assert_eq!(server.replay(json!({"start": start})), "answer m2");
+    }
+}
+
+/// V8.3
+#[test]
+fn a_loss_with_a_date_that_the_clock_has_never_shown_causes_no_correction() {
+    let mut server = trusting(START);
+    let loss = Loss::new(Name::default(), A, 1, START + DAY);
+    server.step(Input::RestoreLoss(loss));
+    server.post("m1");
+    assert_eq!(correction(&server), None);
 }
 
 /// A server that could not read its file at the start, and has accepted `m1` since.

@@ -58,6 +58,10 @@ impl Node {
 
     /// V2.5
     pub(super) fn restore_loss_of_all(&mut self, loss: &Loss) {
+        if let Some(calendar) = &mut self.cx.calendar {
+            calendar.note_date_of_loss(loss.ts, self.cx.now); // V8.3
+        }
+
         let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
         let former = channels.forgotten.of_all_channels;
         // The same loss gets a later date if its run may have ended only after the start of this one.

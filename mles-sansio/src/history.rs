@@ -105,6 +105,7 @@ pub enum Input {
     /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages, and also before them if
     /// other inputs can arrive meanwhile. The runtime then also gets
     /// a [`DateCorrection`](crate::DateCorrection) with an empty channel name, which applies to all channels.
+    /// From then on, the node always has a timer, which updates the trusted time every ten minutes.
     RestoreTime {
         /// The last [`Output::TrustedTime`], if an earlier run has emitted one.
         trusted: Option<TrustedTime>,

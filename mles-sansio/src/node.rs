@@ -251,6 +251,7 @@ impl Node {
             Deadline::Recheck => peering.links.recheck_due_channels(cx),
             Deadline::Bridge(bridge, group) => self.bridges.handle_timer(cx, (bridge, group)),
             Deadline::Expiry => cx.expire_history(),
+            Deadline::Clock => self.arm_clock_check(),
             Deadline::Work(_) => {
                 sessions.end_due_holds(cx);
                 sessions.advance_overdue_lines(cx);

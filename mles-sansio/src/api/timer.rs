@@ -26,7 +26,7 @@ pub enum Timer {
     /// Work that exceeded the limit for one event continues, such as evictions (M3.7) and the
     /// checks of headers (A4.5). Or a device is due for a notification (N2.2), or a slowed session
     /// for its next message (A8.2), or a channel may have fallen silent, or a stub has waited too long
-    /// for the archive (V1.6).
+    /// for the archive (V1.6). It also updates the trusted time (V8.1).
     Relief,
     /// The history of a channel without members may have expired (L1.3).
     Expiry,

@@ -26,6 +26,8 @@ pub(crate) enum Deadline {
     Work(Work),
     /// The history of a channel without members may have expired (L1.3).
     Expiry,
+    /// The trusted time needs an update (V8.1).
+    Clock,
 }
 
 /// Where a joiner's older messages have to come from.
@@ -65,7 +67,7 @@ impl Deadline {
             Self::Dial => Timer::Dial,
             Self::Recheck => Timer::Review,
             Self::Bridge(bridge, group) => Timer::Bridge(bridge, group),
-            Self::Work(_) => Timer::Relief,
+            Self::Work(_) | Self::Clock => Timer::Relief,
             Self::Expiry => Timer::Expiry,
         }
     }

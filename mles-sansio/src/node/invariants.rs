@@ -84,7 +84,8 @@ impl Node {
         let needed = self.sessions.check(&self.cx)
             + self.peering.check(&self.cx.config.peering)
             + self.bridges.check()
-            + usize::from(self.cx.expiry_at.is_some());
+            + usize::from(self.cx.expiry_at.is_some())
+            + usize::from(self.cx.calendar.is_some());
         let timers = self.cx.out.timers.iter();
         let armed = timers
             .filter(|(_, timer)| !matches!(timer, Deadline::Work(_)))

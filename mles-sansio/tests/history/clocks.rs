@@ -35,6 +35,21 @@ fn a_clock_that_is_behind_needs_the_operator() {
     assert_eq!(server.window(), "m1 m2");
 }
 
+/// V8.1, V8.2
+#[test]
+fn the_trusted_time_follows_the_clock_of_an_idle_server() {
+    let mut server = trusting(START);
+    server.post("m1");
+    // An idle server has nothing to write.
+    let outputs = server.world.wait(24 * HOUR - Duration::from_secs(1));
+    assert_eq!(outputs, []);
+
+    let right = server.world.now.unix;
+    server.world.now.unix -= DAY;
+    let error = server.post("m2")[0].ts.abs_diff(right);
+    assert!(Duration::from_micros(error) <= HOUR / 6);
+}
+
 /// Q4.2
 #[test]
 fn a_watcher_in_an_erased_range_skips_nothing_after_the_clock_was_set_back() {

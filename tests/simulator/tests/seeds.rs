@@ -72,6 +72,7 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_043_703_257);
     simulate_one(1_799_053_187_585);
     simulate_one(1_799_053_188_059);
+    simulate_one(1_799_056_510_686);
 }
 
 #[test]

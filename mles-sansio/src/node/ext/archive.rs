@@ -103,6 +103,9 @@ impl Node {
             Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),
             Input::EnableFeeds => self.cx.archive.serves_feeds = true,
             Input::RestoreTime { trusted, newest } => {
+                if self.cx.calendar.is_none() {
+                    self.arm_clock_check();
+                }
                 let newest = newest.max(self.cx.channels.latest_date);
                 self.cx
                     .calendar

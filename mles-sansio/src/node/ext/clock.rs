@@ -7,12 +7,15 @@ use core::time::Duration;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
+use crate::context::Deadline;
 use crate::history::calendar::is_ahead;
 use crate::history::{self, Loss};
 use crate::node::Node;
 
 /// The error of a clock counts as constant if it varies by less, in microseconds.
 const DRIFT_MAX: u64 = 60 * 1_000_000;
+/// The longest time between two updates of the trusted time.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
@@ -33,6 +36,12 @@ impl Node {
     pub fn latest_date(&self) -> u64 {
         let latest = self.cx.calendar.as_ref().map(|calendar| calendar.latest);
         latest.unwrap_or(0).max(self.cx.channels.latest_date)
+    }
+
+    /// The trusted time advances only when the node gets an input, so an idle node asks for one (V8.1).
+    pub(crate) fn arm_clock_check(&mut self) {
+        let at = self.cx.now.mono + CHECK_INTERVAL;
+        self.cx.out.timers.arm(at, Deadline::Clock);
     }
 
     /// Call it before an input that can depend on dates.

@@ -107,7 +107,7 @@ fn is_locked(mark: &Path) -> bool {
 
 impl Writer {
     /// Records the loss of a server that has ended without having got the file. No timer calls this, because an idle
-    /// server should not wake up.
+    /// writer should not wake up.
     pub(super) fn search_marks(&mut self, now: Instant) {
         if self.marks.next_search > Some(now) {
             return;

@@ -97,9 +97,7 @@ impl Node {
                 }
             }
             self.peering.links.offer_repaired(&self.cx, link, channel);
-            // If one peer has filled a hole, a question to another peer could only bring the hole back.
-            let has_added = merge.messages.len() + merge.payloads.len() + merge.holes.len() > 0;
-            if has_added && self.repairs().nth(1).is_some() {
+            if merge.starts_comparison() && self.repairs().nth(1).is_some() {
                 self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.11: another peer may have more.
             }
         }

@@ -89,6 +89,34 @@ fn a_copy_from_one_peer_starts_a_comparison_with_another() {
 
 /// V9.11
 #[test]
+fn a_hole_within_an_unknown_loss_is_stored_but_starts_no_comparison() {
+    // The own hole that ends at 9 makes the archive doubt every skipped number.
+    for (loss, listed, comparisons) in [
+        (8, 8, 0),
+        (8, 6, 0),
+        (12, 11, 0),
+        (5, 8, 1),
+        (8, 2, 1),
+        (8, 4, 1),
+    ] {
+        let mut server = archive(&[1, 4, 9], &[9]);
+        server.store.unknown_loss = Some(START + loss);
+        let other = server.link(C, true);
+        server.wait(SECOND);
+        server.tell(other, json!({"repair": "channels", "channels": []}));
+
+        let (peer, _) = asking(&mut server);
+        let ends = [listed.min(9), listed.max(9)];
+        server.tell(peer, copies(0, "", &ends.map(hole).join(" ")));
+        server.wait(2 * SECOND);
+        assert!(server.store.holes.iter().any(|hole| hole.seq == listed));
+        let requests = server.envelopes_with(other.conn, "digest");
+        assert_eq!(requests.len(), comparisons, "{loss} {listed}");
+    }
+}
+
+/// V9.11
+#[test]
 fn a_new_hole_starts_a_comparison_of_its_channel() {
     let mut server = archive(&[1], &[]);
     let (other, peer) = (server.link(C, true), server.joined_link(B));

@@ -8,6 +8,7 @@ use crate::Arc;
 use crate::api::{GroupId, Now, Output};
 use crate::channel::DateCorrection;
 use crate::history::protection::Profile;
+use crate::history::repair::RecentHoles;
 use crate::history::{self, Retention, Retentions};
 
 /// What the runtime has enabled of [`history`], and what this run has seen that matters to it.
@@ -32,6 +33,7 @@ pub(crate) struct Archive {
     pub(crate) links_report_losses: Option<bool>,
     /// The number of requests that repair has passed to the archive.
     pub(crate) repair_requests: u64,
+    pub(crate) recent_holes: RecentHoles,
 }
 
 impl Context {

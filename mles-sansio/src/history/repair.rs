@@ -7,7 +7,8 @@
 //! | `supply` | finds what a peer's inventory lacks |
 //! | `merge` | decides what a peer's answer changes in the own archive |
 //!
-//! These are functions of [`Rows`]. `peering::links::ext::repair` sends the frames.
+//! These are functions of [`Rows`]. `peering::links::ext::repair` sends the frames, and
+//! `recent_holes` keeps comparisons from starting each other without end.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -21,10 +22,12 @@ use crate::api::{EntryId, Name, NodeId, Source};
 mod doubts;
 mod inventory;
 mod merge;
+mod recent_holes;
 mod supply;
 
 pub(crate) use inventory::Inventory;
 pub use merge::Merge;
+pub(crate) use recent_holes::RecentHoles;
 
 /// Limit on the rows that one request examines.
 const SPAN_ROWS: usize = 4096;

@@ -61,14 +61,6 @@ impl<'a, R: Rows> Doubts<'a, R> {
             .map_while(|(id, ts)| (id.server == UNKNOWN).then_some(*ts))
     }
 
-    /// Whether a loss of unknown messages may contain `end`. No peer can remove that doubt.
-    pub(super) fn may_be_in_unknown_loss(&self, end: Position) -> Result<bool, R::Error> {
-        let next = self.rows.at_or_after(end.id)?;
-        let is_row = next.is_some_and(|next| next.id == end.id);
-        let times = end.ts..next.map_or(u64::MAX, |next| next.ts);
-        Ok(!is_row && self.unknown_losses().any(|ts| times.contains(&ts)))
-    }
-
     /// Whether the archive may lack the messages that end here.
     pub(super) fn contains(&self, end: Position) -> Result<bool, R::Error> {
         let mut id = end.id;

@@ -24,8 +24,6 @@ pub struct Merge {
     pub filled: Vec<EntryId>,
     /// Add holes that end here.
     pub holes: Vec<(HoleKind, Position)>,
-    /// How many of these holes may be part of the archive's own loss of unknown messages.
-    pub(crate) holes_in_unknown_loss: usize,
 }
 
 impl Merge {
@@ -36,16 +34,6 @@ impl Merge {
             && self.payloads.is_empty()
             && self.filled.is_empty()
             && self.holes.is_empty()
-    }
-
-    /// Whether the changes are a reason to compare the channel with other peers (V9.11).
-    ///
-    /// A filled hole is no reason, because another peer could only bring it back. Neither is a hole
-    /// in an unknown loss, because two peers could fill and restore it in turn.
-    pub(crate) fn starts_comparison(&self) -> bool {
-        !self.messages.is_empty()
-            || !self.payloads.is_empty()
-            || self.holes.len() > self.holes_in_unknown_loss
     }
 }
 
@@ -135,7 +123,6 @@ impl Copies {
                 merge.holes.push((HoleKind::Expired, end));
             } else if !wanted.only_latest {
                 merge.holes.push((HoleKind::Missed, end)); // V9.16
-                merge.holes_in_unknown_loss += usize::from(doubts.may_be_in_unknown_loss(end)?);
             }
         }
         Ok(merge)

@@ -9,6 +9,7 @@ use crate::access::Rights;
 use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
 use crate::history::log::DeletionLog;
+use crate::history::repair::RecentHoles;
 use crate::history::{
     self, Archived, Deletion, Fetch, Fetched, Input, Loss, Position, Purpose, Window,
 };
@@ -88,6 +89,7 @@ impl Node {
                 }
             }
             Input::Repair => {
+                self.cx.archive.recent_holes = RecentHoles::default();
                 self.peering.links.withdraw_confirmations();
                 self.peering.links.repeat_surveys(&mut self.cx);
                 self.peering.links.schedule_repair(&self.cx, None);

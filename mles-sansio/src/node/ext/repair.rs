@@ -97,7 +97,12 @@ impl Node {
                 }
             }
             self.peering.links.offer_repaired(&self.cx, link, channel);
-            if merge.starts_comparison() && self.repairs().nth(1).is_some() {
+            // If one peer has filled a hole, a question to another peer could only bring the hole back.
+            let ends = merge.holes.iter().map(|(_, end)| end.id);
+            let has_copies = merge.messages.len() + merge.payloads.len() > 0;
+            let has_other_peer = self.repairs().nth(1).is_some();
+            let (now, holes) = (self.cx.now.mono, &mut self.cx.archive.recent_holes);
+            if has_other_peer && (has_copies || holes.admit(now, channel, ends)) {
                 self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.11: another peer may have more.
             }
         }

@@ -89,29 +89,46 @@ fn a_copy_from_one_peer_starts_a_comparison_with_another() {
 
 /// V9.11
 #[test]
-fn a_hole_within_an_unknown_loss_is_stored_but_starts_no_comparison() {
-    // The own hole that ends at 9 makes the archive doubt every skipped number.
-    for (loss, listed, comparisons) in [
-        (8, 8, 0),
-        (8, 6, 0),
-        (12, 11, 0),
-        (5, 8, 1),
-        (8, 2, 1),
-        (8, 4, 1),
-    ] {
-        let mut server = archive(&[1, 4, 9], &[9]);
-        server.store.unknown_loss = Some(START + loss);
-        let other = server.link(C, true);
+fn a_hole_that_two_peers_fill_and_restore_starts_only_one_comparison() {
+    // The archive doubts 4 because of its unknown loss, or because it has no later message.
+    for (rows, loss) in [(&[2, 5][..], Some(START + 4)), (&[2], None)] {
+        let mut server = archive(rows, &[]);
+        server.store.unknown_loss = loss;
+        let (filler, restorer) = (server.link(C, true), server.link(B, true));
         server.wait(SECOND);
-        server.tell(other, json!({"repair": "channels", "channels": []}));
+        for peer in [filler, restorer] {
+            let answer = json!({"repair": "channels", "channels": []});
+            exchange(&mut server, peer, answer);
+        }
+        // If the server compares the channel, the peer lists these holes.
+        let answer = |server: &mut Server, peer: Peer, holes: &str| {
+            server.wait(2 * SECOND);
+            let frames = server.take_frames(peer.conn);
+            let has_compared = frames.iter().any(|it| split(it).0["repair"] == "compare");
+            if has_compared {
+                server.tell(peer, json!({"repair": "differs"}));
+                server.tell(peer, copies(0, "", holes));
+            }
+            let has_hole = server.store.holes.iter().any(|hole| hole.seq == 4);
+            (has_compared, has_hole)
+        };
+        server.tell(restorer, json!({"repair": "offer", "channels": [ROOM]}));
+        for expected in [(true, false), (false, true)] {
+            assert_eq!(answer(&mut server, restorer, &hole(4)), (true, true));
+            assert_eq!(answer(&mut server, filler, ""), expected, "{loss:?}");
+        }
 
-        let (peer, _) = asking(&mut server);
-        let ends = [listed.min(9), listed.max(9)];
-        server.tell(peer, copies(0, "", &ends.map(hole).join(" ")));
+        // After a loss in the own archive, the hole counts as new.
+        server.store.holes.clear();
+        server.step(Input::Repair);
         server.wait(2 * SECOND);
-        assert!(server.store.holes.iter().any(|hole| hole.seq == listed));
-        let requests = server.envelopes_with(other.conn, "digest");
-        assert_eq!(requests.len(), comparisons, "{loss} {listed}");
+        for peer in [filler, restorer] {
+            let answer = json!({"repair": "channels", "channels": []});
+            exchange(&mut server, peer, answer);
+        }
+        server.tell(restorer, json!({"repair": "offer", "channels": [ROOM]}));
+        assert_eq!(answer(&mut server, restorer, &hole(4)), (true, true));
+        assert_eq!(answer(&mut server, filler, ""), (true, false));
     }
 }
 

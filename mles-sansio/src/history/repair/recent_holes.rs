@@ -12,7 +12,8 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// Further holes wait for the daily comparison.
 const HOLES_MAX: usize = 4096;
 
-/// The ends of the holes that have started a comparison.
+/// The ends of the holes that have started a comparison. The node resets this list when its archive
+/// has lost messages or is usable again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecentHoles {
     ends: BTreeSet<(Name, EntryId)>,

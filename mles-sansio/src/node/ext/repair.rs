@@ -97,7 +97,7 @@ impl Node {
                 }
             }
             self.peering.links.offer_repaired(&self.cx, link, channel);
-            // If one peer has filled a hole, a question to another peer could only bring the hole back.
+            // A filled hole starts no comparison, because another peer could only bring it back.
             let ends = merge.holes.iter().map(|(_, end)| end.id);
             let has_copies = merge.messages.len() + merge.payloads.len() > 0;
             let has_other_peer = self.repairs().nth(1).is_some();

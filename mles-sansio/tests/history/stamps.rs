@@ -182,6 +182,56 @@ fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
     }
 }
 
+/// V2.6, V6.6
+#[test]
+fn a_resumed_watcher_hears_of_an_older_message_from_a_late_store() {
+    let mut server = start(9);
+    forward(&mut server, &messages()[..1]);
+    let resumed = server.join(json!({"watch": 99, "since": id(A, 1), "sent": null}));
+    let dated = server.join(json!({"watch": 99, "start": START + 1_550_000, "sent": null}));
+    assert_eq!([server.take(resumed), server.take(dated)], ["", ""]);
+
+    server.restore(record(A, 1, 1_500_000));
+    assert_eq!(server.take(resumed), "", "the message is known");
+
+    server.restore(record(B, 1, 1_400_000));
+    assert_eq!([server.take(resumed), server.take(dated)], ["gap", ""]);
+
+    server.restore(record(B, 2, 1_600_000));
+    assert_eq!(server.take(resumed), "b2");
+}
+
+/// V2.6, V6.6
+#[test]
+fn a_watcher_in_a_catch_up_hears_of_an_older_message_or_loss() {
+    let older = record(B, 1, 1_400_000);
+    let loss = Loss::new(ROOM.into(), B, 1, older.ts);
+    let message = mles_sansio::Input::Restore {
+        channel: ROOM.into(),
+        record: older,
+    };
+    for news in [message, Input::RestoreLoss(loss).into()] {
+        let mut server = Server::kept(1);
+        server.step(Input::RestoreStamps(Box::default()));
+        server.wait(SECOND);
+        let records = Vec::from_iter((1..=3).map(|seq| record(A, seq, 1_500_000 + seq)));
+        forward(&mut server, &records);
+
+        server.hold_fetches();
+        let fields = json!({"since": id(A, 1), "start": records[0].ts, "sent": null});
+        let member = server.join(fields.clone());
+        let mut watching = fields;
+        watching["watch"] = 99.into();
+        let watcher = server.join(watching);
+        let batches = [server.read(9), server.read(9)];
+
+        server.step(news);
+        batches.into_iter().for_each(|batch| server.deliver(batch));
+        assert_eq!(server.take(member), "a2 a3");
+        assert_eq!(server.take(watcher), "gap a2 a3");
+    }
+}
+
 /// Whether a client with the second id of an earlier run gets a gap. `lost` is the number of a stored loss.
 fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
     let mut alone = config(9);

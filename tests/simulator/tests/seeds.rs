@@ -74,6 +74,7 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_053_188_059);
     simulate_one(1_799_056_510_686);
     simulate_one(1_799_058_026_299);
+    simulate_one(1_799_075_624_387);
 }
 
 #[test]

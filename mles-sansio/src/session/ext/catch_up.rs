@@ -101,6 +101,9 @@ impl Sessions {
         let Some(session) = self.session_mut(conn) else {
             return;
         };
+        if let Some(numbering) = &mut session.numbering {
+            numbering.is_resumed_watcher = outlook.overtaken.is_some();
+        }
         cx.channels
             .update(session.group, |it| it.waiting.stop(conn));
         let catch_up = Box::new(CatchUp {
@@ -307,11 +310,21 @@ impl Sessions {
 
     /// Messages up to this time will never arrive. A catch-up reports that before its next batch.
     pub(super) fn note_gap_in_catch_up(&mut self, conn: ConnId, ts: u64) {
-        let watcher = self.session(conn).filter(|session| session.is_watcher);
-        let gaps_from = watcher.and_then(Session::gaps_from);
+        self.note_overtaken_in_catch_up(conn, ts);
         if let Some(catch_up) = self.session_mut(conn).and_then(Session::catch_up_mut) {
-            catch_up.has_new_gap |=
-                catch_up.plan.floor <= ts || gaps_from.is_some_and(|from| from <= ts);
+            catch_up.has_new_gap |= catch_up.plan.floor <= ts;
+        }
+    }
+
+    /// A catch-up omits everything before its start, so a resumed watcher gets a gap notice for a
+    /// late message or loss with such a date (V6.6).
+    pub(super) fn note_overtaken_in_catch_up(&mut self, conn: ConnId, ts: u64) {
+        if let Some(session) = self.session_mut(conn)
+            && session.is_resumed_watcher()
+            && session.hidden_before() <= ts
+            && let Some(catch_up) = session.catch_up_mut()
+        {
+            catch_up.has_new_gap |= ts < catch_up.plan.floor;
         }
     }
 

@@ -29,7 +29,8 @@ impl Sessions {
     }
 
     /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
-    /// recognize a duplicate by its number, so it gets a gap notice instead.
+    /// recognize a duplicate by its number, so it gets a gap notice instead. For the same reason, a
+    /// resumed watcher gets a notice for a message that precedes its replay.
     pub(crate) fn send_restored(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
         let has_expired = cx
             .retention(group)
@@ -49,17 +50,23 @@ impl Sessions {
                 });
             }
         }
+
+        let channel = cx.channels.get(group).into_iter();
+        for conn in channel.flat_map(|channel| channel.members.iter()) {
+            self.note_overtaken_in_catch_up(conn, record.ts);
+        }
         self.send_to_members(cx, group, |_, session| {
             let numbering = session
                 .numbering
                 .as_ref()
                 .filter(|_| session.is_live() && !session.is_report)?;
-            let is_wanted = numbering.notices_from?.max(session.hidden_before()) <= record.ts;
+            let is_wanted = session.gaps_from()?.max(session.hidden_before()) <= record.ts;
+            let is_overtaken = record.ts < numbering.notices_from?; // V6.6
             let since = numbering.since.as_ref();
             let has_it = numbering.number_of(record, node).is_some()
                 || since.is_some_and(|since| since.covers(record.id()));
             let frame = || {
-                if has_expired {
+                if has_expired || is_overtaken {
                     Frame::text(GAP_NOTICE)
                 } else {
                     envelope::entry(record)
@@ -176,10 +183,15 @@ impl Session {
         self.numbering.as_ref()?.notices_from
     }
 
-    /// A new loss from this time on causes a notice.
-    pub(super) fn gaps_from(&self) -> Option<u64> {
+    pub(super) fn is_resumed_watcher(&self) -> bool {
+        let numbering = self.numbering.as_ref();
+        numbering.is_some_and(|numbering| numbering.is_resumed_watcher)
+    }
+
+    /// The earliest date for which a new loss or a restored message concerns the session.
+    fn gaps_from(&self) -> Option<u64> {
         let from = self.notices_from()?;
-        Some(if self.numbering.as_ref()?.is_resumed_watcher {
+        Some(if self.is_resumed_watcher() {
             self.hidden_before()
         } else {
             from

@@ -1,12 +1,13 @@
 //! Feeds and watchers resume by the order of arrival (spec: Z3.5, Z3.6, V6.6).
 
+use mles_sansio::access::Rights;
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
 use mles_sansio::internal::dated_cursor;
 use mles_sansio::{NodeId, Record, Seed};
 use serde_json::{Value, json};
 
-use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record};
+use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record, rule};
 use super::store::ROOM;
 use crate::common::{START, World};
 
@@ -201,34 +202,51 @@ fn a_resumed_watcher_hears_of_an_older_message_from_a_late_store() {
     assert_eq!(server.take(resumed), "b2");
 }
 
-/// V2.6, V6.6
+/// V2.6, V4.5, V6.6
 #[test]
 fn a_watcher_in_a_catch_up_hears_of_an_older_message_or_loss() {
-    let older = record(B, 1, 1_400_000);
-    let loss = Loss::new(ROOM.into(), B, 1, older.ts);
-    let message = mles_sansio::Input::Restore {
-        channel: ROOM.into(),
-        record: older,
-    };
-    for news in [message, Input::RestoreLoss(loss).into()] {
+    let arrivals: [fn(&mut Server, Record); 3] = [
+        |server, record| server.restore(record),
+        |server, record| drop(forward(server, &[record])),
+        |server, record| server.step(Input::RestoreLoss(Loss::new(ROOM.into(), B, 1, record.ts))),
+    ];
+    for arrive in arrivals {
         let mut server = Server::kept(1);
         server.step(Input::RestoreStamps(Box::default()));
         server.wait(SECOND);
         let records = Vec::from_iter((1..=3).map(|seq| record(A, seq, 1_500_000 + seq)));
-        forward(&mut server, &records);
+        let peer = server.joined_link(A);
+        records
+            .iter()
+            .for_each(|record| server.forward(peer, record));
+        server.set_rules(vec![
+            rule("all", Rights::Read, |_| ()),
+            rule("late", Rights::Read, |rule| rule.from = Some(records[0].ts)),
+        ]);
 
         server.hold_fetches();
-        let fields = json!({"since": id(A, 1), "start": records[0].ts, "sent": null});
-        let member = server.join(fields.clone());
-        let mut watching = fields;
-        watching["watch"] = 99.into();
-        let watcher = server.join(watching);
-        let batches = [server.read(9), server.read(9)];
+        let readers = [
+            ("all", Some(99), "gap a2 a3"),
+            ("all", None, "a2 a3"),
+            ("late", Some(99), "a2 a3"),
+        ];
+        let readers = readers.map(|(key, watch, expected)| {
+            let (since, start) = (id(A, 1), records[0].ts);
+            let fields =
+                json!({"key": key, "watch": watch, "since": since, "start": start, "sent": null});
+            (server.join(fields), expected)
+        });
+        let first_batch = server.read(9);
 
-        server.step(news);
-        batches.into_iter().for_each(|batch| server.deliver(batch));
-        assert_eq!(server.take(member), "a2 a3");
-        assert_eq!(server.take(watcher), "gap a2 a3");
+        arrive(&mut server, record(B, 1, 1_400_000));
+        server.deliver(first_batch);
+        while server.held.as_ref().is_some_and(|held| !held.is_empty()) {
+            let batch = server.read(9);
+            server.deliver(batch);
+        }
+        for (conn, expected) in readers {
+            assert_eq!(server.take(conn), expected);
+        }
     }
 }
 

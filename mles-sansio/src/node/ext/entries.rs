@@ -22,6 +22,7 @@ impl Node {
             return false;
         };
         let cx = &mut self.cx;
+        self.sessions.note_arrival(cx, group, record);
         let member = sender.member();
         let author = self.sessions.author_with_token(cx, group, member, record);
         if readers.is_restricted {

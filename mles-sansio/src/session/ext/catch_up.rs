@@ -4,13 +4,13 @@
 //! It repeats this until the window has everything else. Then the ordinary replay follows.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
-use crate::api::{ConnId, EntryId, Frame, Instant, LagCause, Output};
+use crate::api::{ConnId, EntryId, Frame, GroupId, Instant, LagCause, Output};
 use crate::context::{Awaited, Context, Deadline};
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
 use crate::session::{DeliveryState, Session, Sessions};
@@ -20,6 +20,7 @@ use schedule::Turn;
 
 mod budget;
 mod frames;
+mod overtaken;
 mod queue;
 mod schedule;
 
@@ -41,6 +42,8 @@ pub(crate) struct CatchUps {
     /// archive still works on them.
     pub(crate) orphans: BTreeMap<ConnId, Instant>,
     budget: Budget,
+    /// The resumed watchers among the sessions that catch up (V6.6). Some may be lagging by now.
+    resumed_watchers: BTreeSet<(GroupId, ConnId)>,
 }
 
 #[derive(Clone, Debug, Hash)]
@@ -98,14 +101,13 @@ impl Sessions {
         outlook: Outlook,
         feed: Option<FeedProgress>,
     ) {
-        let Some(session) = self.session_mut(conn) else {
+        let Some(group) = self.session(conn).map(|session| session.group) else {
             return;
         };
-        if let Some(numbering) = &mut session.numbering {
-            numbering.is_resumed_watcher = outlook.overtaken.is_some();
+        cx.channels.update(group, |it| it.waiting.stop(conn));
+        if outlook.overtaken.is_some() {
+            self.catch_ups.resumed_watchers.insert((group, conn));
         }
-        cx.channels
-            .update(session.group, |it| it.waiting.stop(conn));
         let catch_up = Box::new(CatchUp {
             plan,
             feed,
@@ -280,6 +282,9 @@ impl Sessions {
             }
             // The numbers that `since` covers replace the limit of a watcher.
             catch_up.plan.watch = None;
+            self.catch_ups
+                .resumed_watchers
+                .remove(&(session.group, conn));
             self.replay_window(cx, conn, catch_up.plan, frames);
             return Some(());
         }
@@ -310,21 +315,8 @@ impl Sessions {
 
     /// Messages up to this time will never arrive. A catch-up reports that before its next batch.
     pub(super) fn note_gap_in_catch_up(&mut self, conn: ConnId, ts: u64) {
-        self.note_overtaken_in_catch_up(conn, ts);
         if let Some(catch_up) = self.session_mut(conn).and_then(Session::catch_up_mut) {
             catch_up.has_new_gap |= catch_up.plan.floor <= ts;
-        }
-    }
-
-    /// A catch-up omits everything before its start, so a resumed watcher gets a gap notice for a
-    /// late message or loss with such a date (V6.6).
-    pub(super) fn note_overtaken_in_catch_up(&mut self, conn: ConnId, ts: u64) {
-        if let Some(session) = self.session_mut(conn)
-            && session.is_resumed_watcher()
-            && session.hidden_before() <= ts
-            && let Some(catch_up) = session.catch_up_mut()
-        {
-            catch_up.has_new_gap |= ts < catch_up.plan.floor;
         }
     }
 
@@ -380,6 +372,7 @@ impl CatchUps {
 
     /// Ends the catch-up of a session that leaves.
     pub(crate) fn leave(&mut self, cx: &mut Context, conn: ConnId, session: &mut Session) {
+        self.resumed_watchers.remove(&(session.group, conn));
         if let Some(Stage::Fetching { deadline, .. }) =
             self.release(cx, conn, session).map(|it| it.stage)
         {

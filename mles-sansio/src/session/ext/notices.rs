@@ -21,6 +21,7 @@ impl Sessions {
         for conn in channel.flat_map(|it| it.members.iter()) {
             self.note_gap_in_catch_up(conn, ts);
         }
+        self.note_overtaken(group, ts);
         send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && session.gaps_from()? <= ts; // V2.4
@@ -50,11 +51,7 @@ impl Sessions {
                 });
             }
         }
-
-        let channel = cx.channels.get(group).into_iter();
-        for conn in channel.flat_map(|channel| channel.members.iter()) {
-            self.note_overtaken_in_catch_up(conn, record.ts);
-        }
+        self.note_overtaken(group, record.ts);
         self.send_to_members(cx, group, |_, session| {
             let numbering = session
                 .numbering
@@ -183,15 +180,10 @@ impl Session {
         self.numbering.as_ref()?.notices_from
     }
 
-    pub(super) fn is_resumed_watcher(&self) -> bool {
-        let numbering = self.numbering.as_ref();
-        numbering.is_some_and(|numbering| numbering.is_resumed_watcher)
-    }
-
     /// The earliest date for which a new loss or a restored message concerns the session.
     fn gaps_from(&self) -> Option<u64> {
         let from = self.notices_from()?;
-        Some(if self.is_resumed_watcher() {
+        Some(if self.numbering.as_ref()?.is_resumed_watcher {
             self.hidden_before()
         } else {
             from

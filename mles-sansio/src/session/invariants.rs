@@ -116,6 +116,14 @@ impl Sessions {
                 armed.any(|&(at, it)| it == Deadline::Work(Work::SendRate) && at <= first);
             assert!(has_timer, "invariant 15: timer");
         }
+        for &(_, conn) in &self.catch_ups.resumed_watchers {
+            let is_behind =
+                |session: &super::Session| session.catch_up().is_some() || session.is_lagging();
+            assert!(
+                self.session(conn).is_some_and(is_behind),
+                "invariant 16: {conn:?}"
+            );
+        }
         assert_eq!(sessions, cx.out.stats.sessions, "invariant 1: sessions");
         timers
     }

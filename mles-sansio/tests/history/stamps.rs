@@ -4,12 +4,12 @@ use mles_sansio::access::Rights;
 use mles_sansio::feed::Cursor;
 use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
 use mles_sansio::internal::dated_cursor;
-use mles_sansio::{NodeId, Record, Seed};
+use mles_sansio::{NodeId, Record, Seed, header};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record, rule};
 use super::store::ROOM;
-use crate::common::{START, World};
+use crate::common::{START, World, lost};
 
 fn start(limit: usize) -> Server {
     let mut server = Server::new(limit);
@@ -202,6 +202,35 @@ fn a_resumed_watcher_hears_of_an_older_message_from_a_late_store() {
     assert_eq!(server.take(resumed), "b2");
 }
 
+/// A server whose window has only the last of `a1` to `a3`. The test answers its fetches.
+fn with_slow_archive() -> Server {
+    let mut server = Server::kept(1);
+    server.step(Input::RestoreStamps(Box::default()));
+    server.wait(SECOND);
+    let peer = server.joined_link(A);
+    (0..3).for_each(|index| server.forward(peer, &record(A, index + 1, 1_500_000 + index)));
+    server.set_rules(vec![
+        rule("all", Rights::Read, |_| ()),
+        rule("late", Rights::Read, |rule| {
+            rule.from = Some(START + 1_500_000)
+        }),
+    ]);
+    server.hold_fetches();
+    server
+}
+
+fn resume_after_a1(server: &mut Server, key: &str, watch: Option<u64>) -> u64 {
+    let (since, start) = (id(A, 1), START + 1_500_000);
+    server.join(json!({"key": key, "watch": watch, "since": since, "start": start, "sent": null}))
+}
+
+fn answer_fetches(server: &mut Server) {
+    while server.held.as_ref().is_some_and(|held| !held.is_empty()) {
+        let batch = server.read(9);
+        server.deliver(batch);
+    }
+}
+
 /// V2.6, V4.5, V6.6
 #[test]
 fn a_watcher_in_a_catch_up_hears_of_an_older_message_or_loss() {
@@ -211,42 +240,39 @@ fn a_watcher_in_a_catch_up_hears_of_an_older_message_or_loss() {
         |server, record| server.step(Input::RestoreLoss(Loss::new(ROOM.into(), B, 1, record.ts))),
     ];
     for arrive in arrivals {
-        let mut server = Server::kept(1);
-        server.step(Input::RestoreStamps(Box::default()));
-        server.wait(SECOND);
-        let records = Vec::from_iter((1..=3).map(|seq| record(A, seq, 1_500_000 + seq)));
-        let peer = server.joined_link(A);
-        records
-            .iter()
-            .for_each(|record| server.forward(peer, record));
-        server.set_rules(vec![
-            rule("all", Rights::Read, |_| ()),
-            rule("late", Rights::Read, |rule| rule.from = Some(records[0].ts)),
-        ]);
-
-        server.hold_fetches();
-        let readers = [
-            ("all", Some(99), "gap a2 a3"),
-            ("all", None, "a2 a3"),
-            ("late", Some(99), "a2 a3"),
-        ];
-        let readers = readers.map(|(key, watch, expected)| {
-            let (since, start) = (id(A, 1), records[0].ts);
-            let fields =
-                json!({"key": key, "watch": watch, "since": since, "start": start, "sent": null});
-            (server.join(fields), expected)
-        });
+        let mut server = with_slow_archive();
+        let watcher = resume_after_a1(&mut server, "all", Some(99));
+        let member = resume_after_a1(&mut server, "all", None);
+        let restricted = resume_after_a1(&mut server, "late", Some(99));
         let first_batch = server.read(9);
 
         arrive(&mut server, record(B, 1, 1_400_000));
         server.deliver(first_batch);
-        while server.held.as_ref().is_some_and(|held| !held.is_empty()) {
-            let batch = server.read(9);
-            server.deliver(batch);
-        }
-        for (conn, expected) in readers {
-            assert_eq!(server.take(conn), expected);
-        }
+        answer_fetches(&mut server);
+        assert_eq!(server.take(watcher), "gap a2 a3");
+        assert_eq!(server.take(member), "a2 a3");
+        assert_eq!(server.take(restricted), "a2 a3");
+    }
+}
+
+/// V6.6
+#[test]
+fn between_two_batches_a_watcher_hears_of_a_late_message_but_not_of_an_announcement() {
+    let message = record(B, 1, 1_400_000);
+    let mut announcement = message.clone();
+    announcement.entry.frame = header::announcement(&message.uid, ROOM);
+
+    for (late, expected) in [(message, "a2 gap a3"), (announcement, "a2 a3")] {
+        let mut server = with_slow_archive();
+        let watcher = resume_after_a1(&mut server, "all", Some(99));
+        let leaving = resume_after_a1(&mut server, "all", Some(99));
+        let first_batch = server.read(1);
+        server.deliver(first_batch);
+        server.step(lost(leaving));
+
+        forward(&mut server, &[late]);
+        answer_fetches(&mut server);
+        assert_eq!(server.take(watcher), expected);
     }
 }
 

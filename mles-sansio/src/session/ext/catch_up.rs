@@ -42,8 +42,8 @@ pub(crate) struct CatchUps {
     /// archive still works on them.
     pub(crate) orphans: BTreeMap<ConnId, Instant>,
     budget: Budget,
-    /// The resumed watchers among the sessions that catch up (V6.6). Some may be lagging by now.
-    resumed_watchers: BTreeSet<(GroupId, ConnId)>,
+    /// The resumed watchers that catch up (V6.6). One that starts to lag stays here until it leaves.
+    pub(crate) resumed_watchers: BTreeSet<(GroupId, ConnId)>,
 }
 
 #[derive(Clone, Debug, Hash)]

@@ -30,8 +30,8 @@ impl Sessions {
     }
 
     /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
-    /// recognize a duplicate by its number, so it gets a gap notice instead. For the same reason, a
-    /// resumed watcher gets a notice for a message that precedes its replay.
+    /// recognize a duplicate by its number, so it gets a gap notice instead. A resumed watcher also
+    /// gets a notice if the message is dated before the start of its replay, because it may have read it.
     pub(crate) fn send_restored(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
         let has_expired = cx
             .retention(group)

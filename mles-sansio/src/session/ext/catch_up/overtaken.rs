@@ -6,7 +6,7 @@ use crate::session::{Conn, Sessions};
 use crate::wire::header::announces;
 
 impl Sessions {
-    /// A message has arrived. Sessions in a catch-up get no broadcast of it.
+    /// Applies `note_overtaken` to a new message, of which sessions in a catch-up get no broadcast.
     #[inline]
     pub(crate) fn note_arrival(&mut self, cx: &Context, group: GroupId, record: &Record) {
         if !self.catch_ups.resumed_watchers.is_empty()
@@ -17,8 +17,8 @@ impl Sessions {
         }
     }
 
-    /// A message or a loss with this date is new. Each resumed watcher whose catch-up starts after
-    /// that date gets a notice before its next batch.
+    /// A message or a loss with this date is new. A resumed watcher gets a notice before its next
+    /// batch if the date is before the start of its replay, and is not hidden from it.
     pub(crate) fn note_overtaken(&mut self, group: GroupId, ts: u64) {
         let of_channel = (group, ConnId(0))..=(group, ConnId(u64::MAX));
         for (_, conn) in self.catch_ups.resumed_watchers.range(of_channel) {

@@ -166,12 +166,15 @@ impl Writer {
         Some(history::Input::RestoreLoss(loss))
     }
 
-    /// Opens the archive of a file that was just opened.
+    /// Opens the archive if necessary, and measures it.
     pub(super) fn open_archive(&mut self) -> Result<(), Trouble> {
         let database = opened(&mut self.database)?;
         database.unstored_stamps.clone_from(&self.first_stamps);
+        // The archive of a new file lacks the messages that the node already holds. Note that only
+        // once, because `missed_kept` keeps a comparison from removing displaced rows.
+        let opens_new_file = database.is_new() && !database.has_opened_archive();
         database.open_archive(&self.settings, &self.readers)?;
-        if database.is_new() && !self.settings.retentions.keeps_nothing() {
+        if opens_new_file && !self.settings.retentions.keeps_nothing() {
             self.missed_kept.get_or_insert_default();
         }
         match self.measure(self.queue.machine.now()) {

@@ -23,13 +23,17 @@ const UPKEEP_ROWS: usize = 1000;
 const READER_PATIENCE: Duration = Duration::from_millis(200);
 
 impl Database {
+    pub(crate) fn has_opened_archive(&self) -> bool {
+        self.readers.is_some()
+    }
+
     /// Opens or creates the archive, and lets other threads read.
     pub(crate) fn open_archive(
         &mut self,
         settings: &ArchiveSettings,
         readers: &Arc<ReadPool>,
     ) -> Result<(), Trouble> {
-        if self.readers.is_none() {
+        if !self.has_opened_archive() {
             let files = Files::new(&self.path, readers.is_short_of_space.clone(), &self.machine);
             let opened = Archive::open(&self.connection, files, settings);
             self.archive = opened.inspect_err(|_| self.roll_back())?;

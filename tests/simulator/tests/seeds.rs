@@ -76,6 +76,7 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_058_026_299);
     simulate_one(1_799_075_624_387);
     simulate_one(1_799_078_254_437);
+    simulate_one(1_799_079_833_721);
 }
 
 #[test]

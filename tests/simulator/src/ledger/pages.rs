@@ -289,18 +289,30 @@ impl Ledger<'_> {
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        // Exception 3: a server that backdates a message also backdates the earlier ones, so `copy.date` is outdated.
-        let is_newer = |other: &Delivery| {
-            let mut copies = self.messages[other.message].copies.iter();
-            other.date >= copy.date
-                || copies.any(|later| {
-                    later.id == other.id
-                        && later.receipts[0].server == copy.receipts[0].server
-                        && (later.at(), later.id) > (copy.at(), copy.id)
-                        && other.date + HOUR < EPOCH + later.at()
-                })
-        };
+        let date = self.latest_date(reader, copy);
         self.may_fill_archive(reader.connection)
-            && (copy.is_misdated() || reader.deliveries.iter().all(is_newer))
+            && (copy.is_misdated() || reader.deliveries.iter().all(|other| other.date >= date))
+    }
+
+    /// The latest date that a message can have on the server of a reader.
+    ///
+    /// Exception 3: a server that backdates a message also backdates the earlier ones that it has, so `copy.date` can
+    /// be outdated.
+    fn latest_date(&self, reader: &Reader, copy: &Accepted) -> u64 {
+        let has_copy =
+            |receipt: &Receipt| copy.receipts.iter().any(|own| own.server == receipt.server);
+        let is_later_and_backdated = |other: &&Delivery| {
+            self.messages[other.message].copies.iter().any(|later| {
+                // The first server dates a message, but any server can change that date.
+                let is_changed = other.date < later.date;
+                let servers = if is_changed { later.receipts.len() } else { 1 };
+                later.id == other.id
+                    && (later.at(), later.id) > (copy.at(), copy.id)
+                    && other.date + HOUR < EPOCH + later.at()
+                    && later.receipts[..servers].iter().any(has_copy)
+            })
+        };
+        let backdated = reader.deliveries.iter().filter(is_later_and_backdated);
+        backdated.fold(copy.date, |date, other| date.min(other.date))
     }
 }

@@ -177,11 +177,26 @@ impl World<'_> {
                 None,
             ),
         };
+        let in_window = since.and_then(|date| self.window_since(step, date));
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.erase(CHANNELS[step.channel], name, since)
         }) {
             self.ledger.erase(pages, erasure, is_stored, self.now());
+            self.ledger
+                .allow_deletion(step.channel, &in_window.unwrap_or_default(), self.now());
         }
+    }
+
+    /// The messages that a server's window dates at or after a time. Its pages can show other dates, because two
+    /// overlapping processes each correct a wrong date by themselves.
+    fn window_since(&self, step: &Step, date: u64) -> Option<Vec<Id>> {
+        self.processes[self.servers[step.target].process?].inspect(|node| {
+            let entries = node.history(CHANNELS[step.channel]);
+            let ids = entries
+                .filter(|entry| entry.ts >= date)
+                .map(|entry| entry.id());
+            ids.map(|id| Id::new(id.server, id.number)).collect()
+        })
     }
 
     pub(super) fn delete(&mut self, step: &Step) {

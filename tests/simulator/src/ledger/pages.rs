@@ -296,20 +296,21 @@ impl Ledger<'_> {
 
     /// The latest date that a message can have on the server of a reader.
     ///
-    /// Exception 3: a server that backdates a message also backdates the earlier ones that it has, so `copy.date` can
-    /// be outdated.
+    /// Exception 3: a server that backdates a message also backdates the earlier ones, so `copy.date` can be outdated.
+    /// That server is either the one that has accepted both messages, or the reader's.
     fn latest_date(&self, reader: &Reader, copy: &Accepted) -> u64 {
-        let has_copy =
-            |receipt: &Receipt| copy.receipts.iter().any(|own| own.server == receipt.server);
+        let (server, read_at) = reader.connection;
+        let has_reached_reader = copy.receipts.iter().any(|receipt| {
+            receipt.server == server && receipt.at < read_at && !receipt.is_forgotten_at(read_at)
+        });
         let is_later_and_backdated = |other: &&Delivery| {
             self.messages[other.message].copies.iter().any(|later| {
-                // The first server dates a message, but any server can change that date.
-                let is_changed = other.date < later.date;
-                let servers = if is_changed { later.receipts.len() } else { 1 };
+                let has_same_server = later.receipts[0].server == copy.receipts[0].server;
+                let is_redated = other.date + HOUR < later.date;
                 later.id == other.id
                     && (later.at(), later.id) > (copy.at(), copy.id)
                     && other.date + HOUR < EPOCH + later.at()
-                    && later.receipts[..servers].iter().any(has_copy)
+                    && (has_same_server || is_redated && has_reached_reader)
             })
         };
         let backdated = reader.deliveries.iter().filter(is_later_and_backdated);

@@ -177,7 +177,9 @@ impl World<'_> {
                 None,
             ),
         };
-        let in_window = since.and_then(|date| self.window_since(step, date));
+        let in_window = since
+            .filter(|_| self.ledger.has_wrong_clock())
+            .and_then(|date| self.window_since(step, date));
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.erase(CHANNELS[step.channel], name, since)
         }) {

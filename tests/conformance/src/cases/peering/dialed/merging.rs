@@ -1,5 +1,6 @@
 //! Merging (peering.md, section 8): what a server finds out of its peers, and what it makes of it.
 
+use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
@@ -94,6 +95,18 @@ fn anew_with_each_change(dialer: &mut DialerTest) -> Judged {
     }
 }
 
+/// Answers the pings on a link during a long wait. Otherwise the server would take the link for dead.
+fn keeping<T: Send>(link: &mut Link, wait: impl FnOnce() -> Judged<T> + Send) -> Judged<T> {
+    const STEP: Duration = Duration::from_millis(20);
+    thread::scope(|scope| {
+        let waiting = scope.spawn(wait);
+        while !waiting.is_finished() {
+            link.stays(STEP).map_err(Stop::on_the_way)?;
+        }
+        waiting.join().expect("the wait does not panic")
+    })
+}
+
 fn left_alone(dialer: &mut DialerTest) -> Judged {
     let (channel, patience) = (dialer.channel.clone(), dialer.patience());
     let test = dialer.start(2, 0)?;
@@ -111,7 +124,7 @@ fn left_alone(dialer: &mut DialerTest) -> Judged {
         let replied = Instant::now();
         answer(probe, &root).map_err(Stop::on_the_way)?;
         let within = began.elapsed() * 2 + MOST * 2 + patience;
-        let (next, link, _) = probed(dialer, within)?;
+        let (next, link, _) = keeping(&mut upstream, || probed(dialer, within))?;
         let same = replied.saturating_duration_since(changed);
         let took = next.saturating_duration_since(replied);
         holds(

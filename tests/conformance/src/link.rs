@@ -206,6 +206,12 @@ impl Link {
         skip_if(self.awaits_turn && close.code == Some(1000), why)
     }
 
+    /// Dates all further messages after a time that the server has stated. [`Self::now`] can be
+    /// earlier, because it lags by the delay of the server's handshake.
+    pub(crate) fn date_after(&mut self, ts: u64) {
+        self.latest.1 = self.latest.1.max(ts.min(1 << 53));
+    }
+
     /// The name of the next message of this node, said by `eve` just now on the first of the case's channels.
     pub fn name(&mut self) -> Name {
         self.latest = (self.latest.0 + 1, self.now().max(self.latest.1 + 1));

@@ -207,9 +207,11 @@ impl Link {
     }
 
     /// Dates all further messages after a time that the server has stated. [`Self::now`] can be
-    /// earlier, because it lags by the delay of the server's handshake.
+    /// earlier, because it lags by the delay of the server's handshake. That delay is within the
+    /// tester's patience.
     pub(crate) fn date_after(&mut self, ts: u64) {
-        self.latest.1 = self.latest.1.max(ts.min(1 << 53));
+        let lag = u64::try_from(self.session.patience().as_micros()).unwrap_or(u64::MAX);
+        self.latest.1 = self.latest.1.max(ts.min(self.now().saturating_add(lag)));
     }
 
     /// The name of the next message of this node, said by `eve` just now on the first of the case's channels.

@@ -95,8 +95,9 @@ fn anew_with_each_change(dialer: &mut DialerTest) -> Judged {
     }
 }
 
-/// Answers the pings on a link during a long wait. Otherwise the server would take the link for dead.
-fn keeping<T: Send>(link: &mut Link, wait: impl FnOnce() -> Judged<T> + Send) -> Judged<T> {
+/// Answers the pings on a link during a long wait. Otherwise the server would close the link
+/// as idle (U1.6).
+fn answering_pings<T: Send>(link: &mut Link, wait: impl FnOnce() -> Judged<T> + Send) -> Judged<T> {
     const STEP: Duration = Duration::from_millis(20);
     thread::scope(|scope| {
         let waiting = scope.spawn(wait);
@@ -124,7 +125,7 @@ fn left_alone(dialer: &mut DialerTest) -> Judged {
         let replied = Instant::now();
         answer(probe, &root).map_err(Stop::on_the_way)?;
         let within = began.elapsed() * 2 + MOST * 2 + patience;
-        let (next, link, _) = keeping(&mut upstream, || probed(dialer, within))?;
+        let (next, link, _) = answering_pings(&mut upstream, || probed(dialer, within))?;
         let same = replied.saturating_duration_since(changed);
         let took = next.saturating_duration_since(replied);
         holds(

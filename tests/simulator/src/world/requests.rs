@@ -178,7 +178,7 @@ impl World<'_> {
             ),
         };
         let in_window = since
-            .filter(|_| self.ledger.has_wrong_clock())
+            .filter(|_| self.ledger.has_wrong_clock() && self.ledger.overlaps(step.target) > 0)
             .and_then(|date| self.window_since(step, date));
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.erase(CHANNELS[step.channel], name, since)

@@ -1,6 +1,8 @@
 //! Where the parts of a history file are. Its path may be a symbolic link to another disk.
 
+use std::fs::Metadata;
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
@@ -61,6 +63,11 @@ pub(crate) fn loss_marks(path: &Path) -> Vec<PathBuf> {
         marks.extend(names.map(|name| start.with_file_name(name)));
     }
     marks
+}
+
+/// Device and number of a file.
+pub(crate) fn identity(file: io::Result<Metadata>) -> Option<(u64, u64)> {
+    file.ok().map(|file| (file.dev(), file.ino()))
 }
 
 /// The directory that contains the target.

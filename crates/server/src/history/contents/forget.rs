@@ -9,12 +9,11 @@ use rusqlite::{Connection, TransactionBehavior, params};
 
 use super::archived;
 use super::source::{check_log, find, with_path};
-use crate::history::base::location::folder_of;
+use crate::history::base::location::{folder_of, identity};
 use crate::history::base::platform::Machine;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
 use crate::history::base::selection::{Filter, Selection};
 use crate::history::file::connection::{connect, has_tables};
-use crate::history::file::database::identity;
 use crate::history::file::lock::Lock;
 use crate::history::file::payloads::{self, locate};
 use crate::history::file::purge::{self, Purge};

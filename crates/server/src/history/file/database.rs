@@ -1,9 +1,7 @@
 //! Opens the file for the writer, and begins and ends its transactions.
 
 use std::collections::HashMap;
-use std::fs::Metadata;
 use std::hash::RandomState;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -22,7 +20,7 @@ use super::tables::{create_tables, dates, stamps};
 use super::trouble::Trouble;
 use super::{read, wal};
 use crate::history::base::changes::Stored;
-use crate::history::base::location::{PENDING, folder_of, log_of};
+use crate::history::base::location::{PENDING, folder_of, identity, log_of};
 use crate::history::base::platform::Machine;
 
 mod care;
@@ -238,11 +236,6 @@ impl Database {
 fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
     let until = forgotten.get(&*stored.channel);
     until.is_some_and(|until| stored.record.ts as i64 <= *until)
-}
-
-/// Device and number of a file.
-pub(crate) fn identity(file: std::io::Result<Metadata>) -> Option<(u64, u64)> {
-    file.ok().map(|file| (file.dev(), file.ino()))
 }
 
 /// Bytes that the write-ahead log keeps when it begins again.

@@ -13,6 +13,8 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 
+use crate::tls::server::note_preference;
+
 /// The current answers. The server on port 443 uses [`Challenges::server_config`], that on port 80
 /// [`Challenges::http_answer`].
 #[derive(Debug, Default)]
@@ -85,6 +87,7 @@ impl ResolvesServerCert for Resolver {
         if !is_challenge {
             return self.others.resolve(hello);
         }
+        note_preference(&hello);
         let name = hello.server_name()?.to_ascii_lowercase();
         lock(&self.challenges.tls).get(&name).cloned()
     }

@@ -25,6 +25,7 @@ mod key_groups;
 
 pub use crate::tls::files::load_identity;
 pub use identities::CertificateResolver;
+pub(crate) use key_groups::note_preference;
 
 /// A certificate chain with its private key. `Debug` shows only the fingerprint.
 #[derive(Clone)]

@@ -1,5 +1,7 @@
 use mles_common::tls::client_trust::provider;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::ring::kx_group::{SECP384R1, X25519};
+use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ResolvesServerCertUsingSni;
 use rustls::{
@@ -7,6 +9,7 @@ use rustls::{
 };
 
 use super::*;
+use crate::tls::server::{CertificateResolver, server_config};
 
 /// Accepts every certificate.
 #[derive(Debug)]
@@ -47,26 +50,35 @@ impl ServerCertVerifier for Anyone {
     }
 }
 
-/// The certificate that a client with these protocols gets.
-fn shown(config: &Arc<ServerConfig>, protocols: &[&[u8]]) -> Result<Vec<u8>, Error> {
-    let mut client = ClientConfig::builder_with_provider(provider())
+fn client(provider: Arc<CryptoProvider>, protocols: &[&[u8]]) -> Result<ClientConnection, Error> {
+    let mut client = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Anyone))
         .with_no_client_auth();
     client.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
     let name = ServerName::try_from("a.example.org").unwrap();
-    let mut client = ClientConnection::new(Arc::new(client), name)?;
+    ClientConnection::new(Arc::new(client), name)
+}
+
+fn round_trip(client: &mut ClientConnection, server: &mut ServerConnection) -> Result<(), Error> {
+    let mut bytes = Vec::new();
+    client.write_tls(&mut bytes).unwrap();
+    server.read_tls(&mut bytes.as_slice()).unwrap();
+    server.process_new_packets()?;
+    bytes.clear();
+    server.write_tls(&mut bytes).unwrap();
+    client.read_tls(&mut bytes.as_slice()).unwrap();
+    client.process_new_packets()?;
+    Ok(())
+}
+
+/// The certificate that a client with these protocols gets.
+fn shown(config: &Arc<ServerConfig>, protocols: &[&[u8]]) -> Result<Vec<u8>, Error> {
+    let mut client = client(provider(), protocols)?;
     let mut server = ServerConnection::new(config.clone())?;
     while client.is_handshaking() || server.is_handshaking() {
-        let mut bytes = Vec::new();
-        client.write_tls(&mut bytes).unwrap();
-        server.read_tls(&mut bytes.as_slice()).unwrap();
-        server.process_new_packets()?;
-        bytes.clear();
-        server.write_tls(&mut bytes).unwrap();
-        client.read_tls(&mut bytes.as_slice()).unwrap();
-        client.process_new_packets()?;
+        round_trip(&mut client, &mut server)?;
     }
     assert_eq!(client.alpn_protocol(), protocols.first().copied());
     Ok(client.peer_certificates().unwrap()[0].to_vec())
@@ -103,6 +115,35 @@ fn only_the_authority_gets_the_certificate_of_the_challenge() {
     assert_eq!(shown(&config, &[b"http/1.1"]), Ok(own));
     drop(served);
     shown(&config, &[ACME_TLS]).unwrap_err();
+}
+
+#[test]
+fn visitors_do_not_change_the_key_exchange_of_a_challenge() {
+    let challenges = Arc::new(Challenges::default());
+    let no_certificate_yet = server_config(&Arc::new(CertificateResolver::new(Vec::new())));
+    let config = challenges.server_config(&no_certificate_yet);
+    let _served = challenges.serve_tls("a.example.org", &[7; 32]).unwrap();
+    let connect = |groups: [&'static dyn SupportedKxGroup; 2], protocol: &[u8]| {
+        let provider = CryptoProvider {
+            kx_groups: groups.to_vec(),
+            ..Arc::unwrap_or_clone(provider())
+        };
+        let client = client(Arc::new(provider), &[protocol]).unwrap();
+        (client, ServerConnection::new(config.clone()).unwrap())
+    };
+    let visit = |groups| {
+        let (mut visitor, mut server) = connect(groups, b"http/1.1");
+        round_trip(&mut visitor, &mut server).unwrap_err();
+    };
+
+    let (mut authority, mut server) = connect([X25519, SECP384R1], ACME_TLS);
+    visit([SECP384R1, X25519]);
+    while authority.is_handshaking() || server.is_handshaking() {
+        round_trip(&mut authority, &mut server).unwrap();
+        visit([X25519, SECP384R1]);
+    }
+    let group = server.negotiated_key_exchange_group().unwrap();
+    assert_eq!(group.name(), X25519.name());
 }
 
 #[test]

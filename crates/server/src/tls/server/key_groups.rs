@@ -19,7 +19,8 @@ thread_local! {
     static PREFERS_FASTER_CURVE: Cell<bool> = const { Cell::new(false) };
 }
 
-pub(super) fn note_preference(hello: &ClientHello<'_>) {
+/// Every resolver must call this for each hello that it answers, or the previous hello decides.
+pub(crate) fn note_preference(hello: &ClientHello<'_>) {
     let groups = hello.named_groups().unwrap_or_default().iter();
     let mut earlier = groups.take_while(|group| **group != NamedGroup::secp384r1);
     let is_faster = |group| [NamedGroup::X25519, NamedGroup::secp256r1].contains(group);

@@ -121,8 +121,12 @@ impl Host {
 
     /// Runs the node's loop until the file is as wanted.
     fn run_until(&mut self, what: &str, is_met: impl Fn() -> bool) {
+        self.run_until_host(what, |_| is_met());
+    }
+
+    fn run_until_host(&mut self, what: &str, is_met: impl Fn(&Self) -> bool) {
         let deadline = Instant::now() + Duration::from_secs(30);
-        while !is_met() {
+        while !is_met(self) {
             assert!(Instant::now() < deadline, "{what}");
             if self.woken.recv_timeout(Duration::from_millis(20)).is_ok() {
                 self.iterate();
@@ -388,7 +392,10 @@ fn a_file_that_replaces_another_is_added() {
     host.run_until("it is written", || count(&folder.file()) == Some(3));
     std::fs::rename(&backup, folder.file()).unwrap();
     host.send("bob", "room", texts(5..6));
-    // Without writing: the log of the other file may still be there.
+    // This process must not open the new file while its writer has the old one open.
+    host.run_until_host("the node has all", |host| {
+        host.history("room").len() == 4 + 4
+    });
     host.run_until("the file has all", || {
         channels(&folder.file()).is_ok_and(|all| all.iter().any(|it| it.messages == 4 + 4))
     });

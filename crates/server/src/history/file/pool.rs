@@ -1,5 +1,6 @@
 //! The connections on which other threads read the history file, while the writer has it open.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
@@ -12,7 +13,7 @@ use super::archive::read::Channel;
 use super::connection::connect;
 use super::findings::Findings;
 use super::trouble::Trouble;
-use crate::history::base::location::folder_of;
+use crate::history::base::location::{folder_of, identity};
 use crate::history::base::unavailable::Unavailable;
 
 /// Limit on the connections, and so on the queries that run at the same time.
@@ -35,6 +36,8 @@ pub(crate) struct ReadPool {
 #[derive(Debug, Default)]
 struct State {
     is_open: bool,
+    /// Device and number of the file that the writer has locked.
+    file: Option<(u64, u64)>,
     idle: Vec<Connection>,
     busy: usize,
     waiting: usize,
@@ -65,8 +68,10 @@ impl ReadPool {
         }
     }
 
-    pub(crate) fn open(self: &Arc<Self>) -> Open {
-        lock(&self.state).is_open = true;
+    pub(crate) fn open(self: &Arc<Self>, locked: &File) -> Open {
+        let mut state = lock(&self.state);
+        state.is_open = true;
+        state.file = identity(locked.metadata());
         Open(self.clone())
     }
 
@@ -80,7 +85,7 @@ impl ReadPool {
         let idle = self.borrow(may_refuse)?;
         let mut connection = None;
         let result = idle
-            .map_or_else(|| connect_to_read(&self.path), Ok)
+            .map_or_else(|| self.connect(), Ok)
             .and_then(|opened| query(&*connection.insert(opened).transaction()?));
         self.findings.note(result.as_ref().err());
         let mut state = lock(&self.state);
@@ -88,6 +93,17 @@ impl ReadPool {
         state.busy -= 1;
         self.returned.notify_all();
         result.map_err(|trouble| Unavailable::Failed(trouble.to_string()))
+    }
+
+    /// Refuses a file that has replaced the writer's. The first statement would apply the writer's log to it, and
+    /// truncate the `-shm` file that the writer has mapped.
+    fn connect(&self) -> Result<Connection, Trouble> {
+        let connection = connect(&self.path)?;
+        if identity(self.path.metadata()) != lock(&self.state).file {
+            return Err(Trouble::Passing("it was replaced".to_owned()));
+        }
+        connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
+        Ok(connection)
     }
 
     /// Waits for a turn. Returns a connection if one is open already.
@@ -128,10 +144,4 @@ impl ReadPool {
     ) -> Result<Channel<'a>, Trouble> {
         Ok(Channel::open(connection, &self.folder, name)?.reporting_to(&self.findings))
     }
-}
-
-fn connect_to_read(path: &Path) -> Result<Connection, Trouble> {
-    let connection = connect(path)?;
-    connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
-    Ok(connection)
 }

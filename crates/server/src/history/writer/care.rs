@@ -211,7 +211,7 @@ impl Writer {
         }
         if self.care.standby.is_none() {
             let lock = Lock::take(&self.path)?;
-            self.care.standby = Some((self.readers.open(), lock));
+            self.care.standby = Some((self.readers.open(&lock.database), lock));
         }
         Ok(())
     }

@@ -38,7 +38,7 @@ impl Database {
             let opened = Archive::open(&self.connection, files, settings);
             self.archive = opened.inspect_err(|_| self.roll_back())?;
             self.measure_window()?;
-            self.readers = Some(readers.open());
+            self.readers = Some(readers.open(&self._lock.database));
         }
         Ok(())
     }

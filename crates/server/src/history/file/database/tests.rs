@@ -212,3 +212,25 @@ fn a_series_of_deletions_reads_the_window_once() {
     assert!(first > 300 && second < 30, "{first}, {second}");
     assert_eq!(finish(&mut database), 2 * 298);
 }
+
+/// Both files would use one log and one `-shm`, which SQLite would cut short under the writer.
+#[test]
+fn readers_do_not_open_a_file_that_has_replaced_the_writers() {
+    let (folder, elsewhere) = (TestDir::new(), TestDir::new());
+    let path = folder.path().join("history.db");
+    let backup = filled(&elsewhere, 1..=3).path.clone();
+    let content = std::fs::read(&backup).unwrap();
+    let readers = Arc::new(ReadPool::new(&path));
+    let mut database = Database::open(&path, Duration::ZERO, &Machine::default()).unwrap();
+    database
+        .open_archive(&ArchiveSettings::default(), &readers)
+        .unwrap();
+
+    std::fs::rename(backup, &path).unwrap();
+    let read = readers.read(true, |connection| {
+        number(connection, "SELECT count(*) FROM entry")
+    });
+    assert!(read.is_err(), "{read:?}");
+    database.leave();
+    assert!(std::fs::read(&path).unwrap() == content);
+}

@@ -109,7 +109,7 @@ impl Fixture {
     /// Checks the file as if it were large.
     fn is_intact(&self) -> bool {
         let readers = Arc::new(ReadPool::new(&self.path));
-        let _open = readers.open();
+        let _open = readers.open(&File::open(&self.path).unwrap());
         check::check(&readers, &folder_of(&self.path), false, 0).is_ok()
     }
 

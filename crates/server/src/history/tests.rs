@@ -29,6 +29,7 @@ mod layers;
 struct Host {
     node: Node,
     recorder: Recorder,
+    counters: Arc<HistoryFile>,
     inbox: Inbox,
     woken: Receiver<()>,
     start: Instant,
@@ -59,6 +60,7 @@ impl Host {
         Self {
             node,
             recorder,
+            counters,
             inbox,
             woken,
             start: Instant::now(),
@@ -400,6 +402,25 @@ fn a_file_that_replaces_another_is_added() {
         channels(&folder.file()).is_ok_and(|all| all.iter().any(|it| it.messages == 4 + 4))
     });
     assert_eq!(host.history("room").len(), 4 + 4);
+}
+
+#[test]
+fn a_failed_read_makes_an_idle_writer_notice_a_replaced_file() {
+    let folder = Folder::new("replaced-idle");
+    let backup = folder.0.join("backup.db");
+    let mut old = Host::start(&backup, Config::default());
+    old.send("alice", "room", texts(0..3));
+    old.stop();
+    let mut host = Host::start(&folder.file(), Config::default());
+    host.run_until("it is open", || count(&folder.file()) == Some(0));
+
+    std::fs::rename(&backup, folder.file()).unwrap();
+    host.run_until_host("the node has the backup's messages", |host| {
+        // Repeated, because a successful check on an earlier connection clears the error.
+        host.counters.health().read_error = Some("it was replaced".to_owned());
+        drop(host.recorder.writer.as_ref().unwrap().queue.commit(None));
+        host.history("room").len() == 4
+    });
 }
 
 /// As in a rolling update.

@@ -65,7 +65,7 @@ pub(crate) fn loss_marks(path: &Path) -> Vec<PathBuf> {
     marks
 }
 
-/// Device and number of a file.
+/// Device and inode number of a file.
 pub(crate) fn identity(file: io::Result<Metadata>) -> Option<(u64, u64)> {
     file.ok().map(|file| (file.dev(), file.ino()))
 }

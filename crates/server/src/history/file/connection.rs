@@ -11,7 +11,7 @@ use rusqlite::{Connection, OpenFlags};
 use super::sql::number;
 use super::trouble::Trouble;
 use super::wal;
-use crate::history::base::location::{log_of, target};
+use crate::history::base::location::{identity, log_of, target};
 
 /// `Mles` in ASCII: marks the file as one of this program.
 const APPLICATION: i64 = 0x4d6c_6573;
@@ -38,6 +38,20 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     // The last connection would delete a damaged log, which the salvage needs.
     let keeps_log = wal::check(path).is_err();
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
+    Ok(connection)
+}
+
+/// Opens the file with the [`identity`] `locked`, and refuses one that has replaced it. SQLite would apply the old
+/// file's log to the new file, and truncate the `-shm` file that other connections of this process have mapped.
+pub(super) fn connect_to_locked(
+    path: &Path,
+    locked: Option<(u64, u64)>,
+) -> Result<Connection, Trouble> {
+    // Only the first statement opens the log.
+    let connection = connect(path)?;
+    if identity(path.metadata()) != locked {
+        return Err(Trouble::Passing("it was replaced".to_owned()));
+    }
     Ok(connection)
 }
 

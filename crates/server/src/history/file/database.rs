@@ -9,7 +9,7 @@ use mles_sansio::{DateCorrection, Input, Name};
 use rusqlite::Connection;
 
 use super::archive::Archive;
-use super::connection::{connect, has_tables};
+use super::connection::{connect_to_locked, has_tables};
 use super::flusher::Flusher;
 use super::lock::Lock;
 use super::pool::Open;
@@ -103,7 +103,8 @@ impl Database {
         if lock.database.metadata()?.len() == 0 && folder_of(path).join(PENDING).exists() {
             return Err(Trouble::emptied());
         }
-        let connection = connect(path)?;
+        let file = identity(lock.database.metadata());
+        let connection = connect_to_locked(path, file)?;
         match has_tables(&connection) {
             // The file of another program must not be changed.
             Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
@@ -117,13 +118,13 @@ impl Database {
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
-            flusher: Flusher::new(path, machine)?,
+            flusher: Flusher::new(path, connect_to_locked(path, file)?, machine)?,
             machine: machine.clone(),
             archive: None,
             purge: Purge::open(&connection, path, machine)?,
             empty_log_at: None,
             connection,
-            file: identity(lock.database.metadata()),
+            file,
             _lock: lock,
             path: path.to_owned(),
             log_path: log_of(path),

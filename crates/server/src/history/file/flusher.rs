@@ -8,7 +8,6 @@ use std::thread::JoinHandle;
 use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
-use super::connection::connect;
 use super::sql::{PAGE_SIZE, checkpoint};
 use super::trouble::Trouble;
 use super::wal::{Synced, salt_of};
@@ -26,10 +25,14 @@ pub(crate) struct Flusher {
 }
 
 impl Flusher {
-    /// For a database that is open.
-    pub(crate) fn new(path: &Path, machine: &Machine) -> Result<Self, Trouble> {
+    /// For a database that is open. The flusher needs a connection of its own.
+    pub(crate) fn new(
+        path: &Path,
+        connection: Connection,
+        machine: &Machine,
+    ) -> Result<Self, Trouble> {
         Ok(Self {
-            log: Arc::new(Mutex::new(OpenLog::new(path)?)),
+            log: Arc::new(Mutex::new(OpenLog::new(path, connection)?)),
             machine: machine.clone(),
             thread: None,
             trouble: Arc::default(),
@@ -81,9 +84,9 @@ struct OpenLog {
 }
 
 impl OpenLog {
-    fn new(database: &Path) -> Result<Self, Trouble> {
+    fn new(database: &Path, connection: Connection) -> Result<Self, Trouble> {
         let log = Self {
-            connection: connect(database)?,
+            connection,
             path: log_of(database),
             file: File::open(log_of(database)).ok(),
             lock_file: File::options().write(true).open(lock_of(database))?,

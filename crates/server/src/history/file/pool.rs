@@ -10,7 +10,7 @@ use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use super::archive::read::Channel;
-use super::connection::connect;
+use super::connection::connect_to_locked;
 use super::findings::Findings;
 use super::trouble::Trouble;
 use crate::history::base::location::{folder_of, identity};
@@ -36,7 +36,7 @@ pub(crate) struct ReadPool {
 #[derive(Debug, Default)]
 struct State {
     is_open: bool,
-    /// Device and number of the file that the writer has locked.
+    /// Device and inode number of the file that the writer has locked.
     file: Option<(u64, u64)>,
     idle: Vec<Connection>,
     busy: usize,
@@ -95,13 +95,9 @@ impl ReadPool {
         result.map_err(|trouble| Unavailable::Failed(trouble.to_string()))
     }
 
-    /// Refuses a file that has replaced the writer's. The first statement would apply the writer's log to it, and
-    /// truncate the `-shm` file that the writer has mapped.
     fn connect(&self) -> Result<Connection, Trouble> {
-        let connection = connect(&self.path)?;
-        if identity(self.path.metadata()) != lock(&self.state).file {
-            return Err(Trouble::Passing("it was replaced".to_owned()));
-        }
+        let locked = lock(&self.state).file;
+        let connection = connect_to_locked(&self.path, locked)?;
         connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
         Ok(connection)
     }

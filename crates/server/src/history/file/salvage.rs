@@ -17,14 +17,14 @@ use rusqlite::Connection;
 use super::archive;
 use super::archive::notes::note_salvage;
 use super::archive::write::ROW_COST;
-use super::connection::connect;
+use super::connection::{connect, connect_to_locked};
 use super::payloads::{self, unless_missing};
 use super::sql::PAGE_SIZE;
 use super::tables::{self, dates};
 use super::trouble::Trouble;
 use super::wal::Synced;
 use crate::history::base::health::{DAMAGED, Salvaged};
-use crate::history::base::location::{self, folder_of};
+use crate::history::base::location::{self, folder_of, identity};
 use crate::history::base::platform::Machine;
 use copy::Source;
 use pages::Pages;
@@ -115,7 +115,7 @@ impl Replacement {
     /// Copies what is readable. The caller has the lock, and `damaged` is the lock's handle of the file.
     pub(crate) fn fill(&mut self, damaged: &File, now: u64) -> Result<(), Trouble> {
         // A deletion by another program must not get lost. If SQLite can't open the file, no program can write to it.
-        let guard = connect(&self.real)?;
+        let guard = connect_to_locked(&self.real, identity(damaged.metadata()))?;
         if let Err(error) = guard.execute_batch("BEGIN IMMEDIATE")
             && error.sqlite_error_code() == Some(rusqlite::ErrorCode::DatabaseBusy)
         {

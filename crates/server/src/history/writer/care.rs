@@ -150,8 +150,11 @@ impl Writer {
 
     /// Returns the time of the next check.
     fn check_if_due(&mut self, now: Instant) -> Result<Instant, Trouble> {
-        // A check shows whether the error has passed.
         if self.counters.health().read_error.is_some() {
+            if !opened(&mut self.database)?.is_in_place() {
+                return Err(Trouble::Passing("it was moved".to_owned()));
+            }
+            // A check shows whether the error has passed.
             self.care.next_check = self.care.next_check.min(Some(now + CHECK_DELAY));
         }
         if let Some(at) = self.care.next_check.filter(|at| *at > now) {

@@ -160,6 +160,7 @@ impl Writer {
     fn reopen(&mut self) -> Result<(), Trouble> {
         if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
             moved.leave();
+            self.counters.health().read_error = None;
         }
         if self.database.is_none() {
             // Another server may have added messages since. A clock that is behind must not make right dates wrong.

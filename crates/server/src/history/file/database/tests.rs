@@ -13,6 +13,7 @@ use super::Database;
 use crate::history::base::changes::{Changes, Stored, Turn};
 use crate::history::base::platform::{Machine, Platform};
 use crate::history::base::selection::{Filter, Selection};
+use crate::history::base::unavailable::Unavailable;
 use crate::history::config::ArchiveSettings;
 use crate::history::contents::export;
 use crate::history::file::connection::connect;
@@ -230,7 +231,10 @@ fn readers_do_not_open_a_file_that_has_replaced_the_writers() {
     let read = readers.read(true, |connection| {
         number(connection, "SELECT count(*) FROM entry")
     });
-    assert!(read.is_err(), "{read:?}");
+    assert!(
+        matches!(&read, Err(Unavailable::Failed(why)) if why.contains("replaced")),
+        "{read:?}"
+    );
     database.leave();
     assert!(std::fs::read(&path).unwrap() == content);
 }

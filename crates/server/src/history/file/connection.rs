@@ -41,8 +41,9 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     Ok(connection)
 }
 
-/// Opens the file with the [`identity`] `locked`, and refuses one that has replaced it. SQLite would apply the old
-/// file's log to the new file, and truncate the `-shm` file that other connections of this process have mapped.
+/// Refuses a file that has replaced the locked one, whose [`identity`] is given. Otherwise SQLite
+/// would apply the old file's log to the new file, and truncate the `-shm` file that other
+/// connections of this process have mapped.
 pub(super) fn connect_to_locked(
     path: &Path,
     locked: Option<(u64, u64)>,

@@ -104,7 +104,9 @@ impl Database {
             return Err(Trouble::emptied());
         }
         let file = identity(lock.database.metadata());
+        // Both are opened before the first statement, so that a refusal leaves no log behind.
         let connection = connect_to_locked(path, file)?;
+        let for_flusher = connect_to_locked(path, file)?;
         match has_tables(&connection) {
             // The file of another program must not be changed.
             Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
@@ -118,7 +120,7 @@ impl Database {
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
-            flusher: Flusher::new(path, connect_to_locked(path, file)?, machine)?,
+            flusher: Flusher::new(path, for_flusher, machine)?,
             machine: machine.clone(),
             archive: None,
             purge: Purge::open(&connection, path, machine)?,

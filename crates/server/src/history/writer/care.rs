@@ -151,8 +151,9 @@ impl Writer {
     /// Returns the time of the next check.
     fn check_if_due(&mut self, now: Instant) -> Result<Instant, Trouble> {
         if self.counters.health().read_error.is_some() {
-            if !opened(&mut self.database)?.is_in_place() {
-                return Err(Trouble::Passing("it was moved".to_owned()));
+            // A file that is only out of reach may return, and then nothing has failed.
+            if self.path.exists() && !opened(&mut self.database)?.is_in_place() {
+                return Err(Trouble::Passing("it was replaced".to_owned()));
             }
             // A check shows whether the error has passed.
             self.care.next_check = self.care.next_check.min(Some(now + CHECK_DELAY));

@@ -94,6 +94,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
     fetched.found = holes.iter().map(|hole| hole.found).max();
     fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
     holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);
+    rows.place_holes(&mut holes)?;
     mark_holes(
         &mut fetched.messages,
         &holes,

@@ -1,9 +1,9 @@
-//! Finds single rows of an archive. No lookup reads more than a few rows for each server.
+//! Finds single rows of an archive. No lookup reads more than a few rows for each server or hole.
 
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::{Hole, Position, Rows, Scan, Tombstone};
+use super::{Hole, HoleKind, Position, Rows, Scan, Tombstone};
 use crate::api::EntryId;
 
 /// The highest number that an archive is asked for.
@@ -31,6 +31,25 @@ pub(super) trait Lookup: Rows {
         let number = row.number.saturating_sub(1);
         let id = EntryId { number, ..row };
         Ok((number > 0 && !self.has_row(id)?).then_some(id))
+    }
+
+    /// The date of a hole, or an earlier one if the next message of its server is older. A hole
+    /// that ends at a row keeps its date.
+    fn date_of_hole(&self, end: Position) -> Result<u64, Self::Error> {
+        let next = self.at_or_after(end.id)?;
+        let earlier = next.filter(|next| next.id > end.id && next.ts < end.ts);
+        Ok(earlier.map_or(end.ts, |next| next.ts.saturating_sub(1)))
+    }
+
+    /// Gives each hole the date at which readers must be told of it. A wrong clock can have dated
+    /// a hole after messages that follow it.
+    fn place_holes(&self, holes: &mut [Hole]) -> Result<(), Self::Error> {
+        for hole in holes {
+            if let (HoleKind::Missed, Some(end)) = (hole.kind, hole.id) {
+                hole.ts = self.date_of_hole(Position::new(hole.ts, end))?;
+            }
+        }
+        Ok(())
     }
 
     fn tombstone_of(&self, id: EntryId) -> Result<Option<Tombstone>, Self::Error> {

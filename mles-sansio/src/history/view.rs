@@ -92,6 +92,7 @@ impl<R: Rows> Queries for R {
         holes.retain(|hole| {
             hole.kind == HoleKind::Missed || hole.kind == HoleKind::Expired && oldest < hole.ts
         });
+        self.place_holes(&mut holes)?;
         let mut times = Vec::from_iter(holes.iter().map(|hole| hole.ts));
         // If no message follows an expired one, the newest message shows the hole (V6.1).
         let expired = holes.iter().filter(|hole| hole.kind == HoleKind::Expired);

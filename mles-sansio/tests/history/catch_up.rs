@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{
-    self, Archived, Fetch, Fetched, Hole, Input, MemoryRows, Progress, Retention, Retentions, Rows,
-    Scan, Stub,
+    self, Archived, Fetch, Fetched, Hole, HoleKind, Input, MemoryRows, Progress, Retention,
+    Retentions, Rows, Scan, Stub,
 };
 use mles_sansio::{EntryId, NodeId};
 use serde_json::{Value, json};
@@ -460,5 +460,19 @@ fn an_unknown_id_is_a_gap_unless_the_archive_has_had_its_message() {
         fetch.unknown_id = Some(EntryId::new(A, number));
         let Ok(fetched) = history::answer(&rows, &fetch, Progress::End);
         assert_eq!(fetched.has_hole, has_hole, "message {number}");
+    }
+}
+
+/// V4.3: a wrong clock can date a hole after the messages that follow it.
+#[test]
+fn the_next_message_of_its_server_shows_a_misdated_hole() {
+    let mut rows = MemoryRows::default();
+    rows.messages = vec![record(A, 1, 10), record(A, 3, 30), record(A, 4, 40)];
+    for date in [20, 35, 50].map(|date| START + date) {
+        let end = Some(EntryId::new(A, 2));
+        rows.holes = vec![Hole::new(HoleKind::Missed, end, date, date)];
+        let Ok(fetched) = history::answer(&rows, &Fetch::new(ROOM.into()), Progress::End);
+        let gaps = Vec::from_iter(fetched.messages.iter().map(|message| message.follows_hole));
+        assert_eq!(gaps, [false, true, false], "date {date}");
     }
 }

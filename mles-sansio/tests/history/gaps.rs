@@ -299,3 +299,16 @@ fn a_page_shows_that_a_size_limit_has_removed_a_message_after_an_older_one() {
     assert_eq!(gaps(15), [false, true, false]);
     assert_eq!(gaps(35), [false, false, true]);
 }
+
+/// V6.1: a wrong clock can date a hole after the messages that follow it.
+#[test]
+fn a_page_shows_a_misdated_hole_before_the_next_message_of_its_server() {
+    for date in [20, 35, 50] {
+        let mut server = Server::kept(9);
+        server.store.records = vec![record(A, 1, 10), record(A, 3, 30), record(A, 4, 40)];
+        server.store.holes = vec![hole_at(&record(A, 2, date))];
+        let page = newest_page(&server);
+        let gaps = Vec::from_iter(page.messages.iter().map(|message| message.follows_hole));
+        assert_eq!(gaps, [false, true, false], "date {date}");
+    }
+}

@@ -106,12 +106,7 @@ impl Copies {
                 continue;
             }
             // The peer may not know the time of a skipped number.
-            if let Some(next) = rows
-                .at_or_after(end.id)?
-                .filter(|next| next.id > end.id && next.ts < end.ts)
-            {
-                end.ts = next.ts.saturating_sub(1);
-            }
+            end.ts = rows.date_of_hole(end)?;
             // A vague hole ends at a copied message. An archive of latest messages records it as expired, so that it
             // still doubts the earlier numbers.
             let follows = |message: &Archived| {

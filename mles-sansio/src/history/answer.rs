@@ -91,7 +91,14 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         !is_covered && !is_stubbed && hole.ts >= start && (is_new || is_untold)
     });
     fetched.start = start;
-    fetched.found = holes.iter().map(|hole| hole.found).max();
+    // The archive records the hole for an unreadable payload only after this batch, so the
+    // arrival of the message counts as the time of the discovery.
+    let unavailable = fetched
+        .messages
+        .iter()
+        .filter(|message| fetch.stubs.is_none() && message.stub.is_some())
+        .map(Archived::stamp);
+    fetched.found = holes.iter().map(|hole| hole.found).chain(unavailable).max();
     fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
     holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);
     rows.place_holes(&mut holes)?;

@@ -419,6 +419,21 @@ fn an_expired_payload_is_a_stub_or_a_gap() {
     }
 }
 
+/// V2.4
+#[test]
+fn an_unreadable_payload_of_a_message_from_after_a_notice_is_reported_too() {
+    let (mut server, conn) = catching_up();
+    server.store.unreadable = Some(Stub::new(2, false));
+    answer(&mut server, 2, Progress::More);
+    assert_eq!(server.take(conn), "answer gap");
+
+    server.post("m6 m7 m8");
+    let fetched = server.read(9);
+    server.held = None;
+    server.deliver(fetched);
+    assert_eq!(server.take(conn), "gap m7 m8");
+}
+
 /// An archive that remembers the deletion of message 2 of any server.
 struct WithDeletion(MemoryRows);
 

@@ -79,6 +79,7 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_079_833_721);
     simulate_one(1_799_080_586_399);
     simulate_one(1_799_088_836_853);
+    simulate_one(1_799_090_408_397);
 }
 
 #[test]

@@ -80,6 +80,8 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_080_586_399);
     simulate_one(1_799_088_836_853);
     simulate_one(1_799_090_408_397);
+    simulate_one(1_799_091_446_358);
+    simulate_one(1_799_091_647_569);
 }
 
 #[test]

@@ -89,7 +89,30 @@ impl Ledger<'_> {
         let may_forget_channel = self.setup.limits.history_bytes < 1 << 20;
         may_forget_channel
             || self.may_evict(reader)
-                && (self.knows_only_newest_loss(reader) || self.follows_forgotten_run(reader, gap))
+                && (self.knows_only_newest_loss(reader)
+                    || self.follows_forgotten_run(reader, gap)
+                    || self.follows_emptied_channel(reader, gap))
+    }
+
+    /// A server has lost its connections after all messages of a channel were deleted. If the window
+    /// has evicted the announcements, the server forgets the channel (M3.9), and may report a gap (V2.3).
+    fn follows_emptied_channel(&self, reader: &Reader, gap: &Gap) -> bool {
+        let channel = reader.setup.channel;
+        let earlier = Vec::from_iter(self.messages.iter().filter(|message| {
+            let mut receipts = message.copies.iter().flat_map(|copy| reader.receipts(copy));
+            message.channel == channel && receipts.any(|receipt| receipt.at <= gap.at)
+        }));
+        let are_deleted = |time| {
+            let is_deleted = |message: &&Message| message.deleted_at.is_some_and(|at| at <= time);
+            !earlier.is_empty() && earlier.iter().all(is_deleted)
+        };
+
+        let mut cuts = self.steps.iter().filter(|step| {
+            step.action == Action::Cut && step.target == reader.setup.server && step.at <= gap.at
+        });
+        gap.after.is_some()
+            && self.setup.servers[reader.setup.server].keep[channel].is_empty()
+            && cuts.any(|cut| are_deleted(cut.at))
     }
 
     /// Unless an archive has them, a server does not know whether messages preceded an evicted one.

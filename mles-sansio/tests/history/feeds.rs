@@ -1,10 +1,14 @@
 //! Feeds together with deletions, losses and peers (spec: Z2.4, Z2.5, Z3.2).
 
+use std::convert::Infallible;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{Archived, Input, Progress, Retention, answer_feed};
-use mles_sansio::{Key, auth};
+use mles_sansio::history::{
+    Archived, Hole, Input, MemoryRows, Progress, Retention, Rows, Scan, answer_feed,
+};
+use mles_sansio::{Key, NodeId, auth};
 use serde_json::json;
 
 use super::START;
@@ -97,6 +101,62 @@ fn resume_from_archive(loses_third: bool) -> String {
 fn a_feed_resumes_from_the_archive() {
     assert_eq!(resume_from_archive(false), "m2 m3 m4 m5");
     assert_eq!(resume_from_archive(true), "gap m2 m4 m5");
+}
+
+/// An archive whose index of dates has lost a message.
+struct DamagedIndex {
+    rows: MemoryRows,
+    hidden: u64,
+}
+
+impl Rows for DamagedIndex {
+    type Error = Infallible;
+
+    fn scan(
+        &self,
+        scan: Scan,
+        visit: &mut dyn FnMut(Archived) -> ControlFlow<()>,
+    ) -> Result<(), Infallible> {
+        self.rows.scan(
+            scan,
+            &mut |row| match scan.is_by_id || row.record.seq != self.hidden {
+                true => visit(row),
+                false => ControlFlow::Continue(()),
+            },
+        )
+    }
+
+    fn holes(&self) -> Result<Vec<Hole>, Infallible> {
+        self.rows.holes()
+    }
+
+    fn origin(&self, server: u64) -> Result<NodeId, Infallible> {
+        self.rows.origin(server)
+    }
+
+    fn created(&self) -> Result<u64, Infallible> {
+        self.rows.created()
+    }
+}
+
+/// Z3.4
+#[test]
+fn an_evicted_message_that_a_damaged_index_hides_is_a_gap() {
+    let mut server = Server::kept(2);
+    server.step(Input::EnableFeeds);
+    let first = server.join(json!({"feed": true, "watch": 0}));
+    let hidden = server.post("m1 m2 m3 m4 m5")[2].seq;
+    let cursor = server.envelope_with(first, "at")["cursor"].take();
+    server.hold_fetches();
+    let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
+
+    let rows = server.store.rows();
+    let archive = [(ROOM.into(), DamagedIndex { rows, hidden })];
+    while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
+        let Ok(fetched) = answer_feed(&archive, &fetch, Progress::End);
+        server.deliver(fetched);
+    }
+    assert_eq!(server.take(resumed), "gap m2 m4 m5");
 }
 
 /// Z3.4

@@ -82,6 +82,7 @@ fn seeds_with_rare_interleavings_pass() {
     simulate_one(1_799_090_408_397);
     simulate_one(1_799_091_446_358);
     simulate_one(1_799_091_647_569);
+    simulate_one(1_799_091_653_509);
 }
 
 #[test]

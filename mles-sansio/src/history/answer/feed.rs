@@ -1,7 +1,7 @@
 //! Merges the archived messages of many channels for a feed (spec: Z3.4).
 
 use alloc::boxed::Box;
-use alloc::collections::BinaryHeap;
+use alloc::collections::{BTreeMap, BinaryHeap};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::ControlFlow;
@@ -9,6 +9,7 @@ use core::ops::ControlFlow;
 use crate::Arc;
 use crate::api::{EntryId, Name};
 use crate::feed::{Scope, Start};
+use crate::history::lookup::Lookup;
 use crate::history::{
     Archived, Fetch, Fetched, HoleKind, Position, Progress, Retentions, Rows, Scan,
 };
@@ -42,6 +43,9 @@ pub(crate) struct FeedFetch {
     pub(crate) start: Start,
     /// The feed has passed all messages up to this key.
     pub(crate) after: FeedKey,
+    /// The newest evicted message of each origin, if the feed lacks it. It is empty after the
+    /// confirmation.
+    pub(crate) evicted: BTreeMap<Name, Vec<EntryId>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -142,6 +146,29 @@ impl Sequence {
     }
 }
 
+/// The stamp of a message that the archive has, but that its sequence lacks. A damaged index can
+/// hide rows without any error.
+fn unindexed_stamp<R: Rows>(source: &(Name, R), id: EntryId) -> Result<Option<u64>, R::Error> {
+    let (_, rows) = source;
+    let mut place = None;
+    if rows.has_row(id)? {
+        rows.scan(Scan::from_id(id).backward(), &mut |row| {
+            place = Some((row.stamp(), row.record.ts));
+            ControlFlow::Break(())
+        })?;
+    }
+    let Some((stamp, ts)) = place else {
+        return Ok(None);
+    };
+
+    let sequence = match stamp > ts {
+        true => Sequence::Late { floor: 0 },
+        false => Sequence::Dated,
+    };
+    let first = sequence.first(source, Scan::from_position(Position::new(stamp, id)))?;
+    Ok(first.is_none_or(|(key, _)| key.id != id).then_some(stamp))
+}
+
 impl Fetch {
     /// Whether the request is for [`answer_feed`]. Its `channel` is then empty.
     #[must_use]
@@ -181,6 +208,9 @@ pub fn answer_feed<R: Rows>(
             continue;
         };
         batch.lost = batch.lost.max(feed.lost(channel, rows, &floors)?);
+        for &id in feed.evicted.get(channel).into_iter().flatten() {
+            batch.lost = batch.lost.max(unindexed_stamp(source, id)?);
+        }
         let readable = floors.hidden.max(floors.expired);
         let floor = floors.hidden.max(feed.start.floor());
         let after = Position::new(feed.after.stamp, feed.after.id);

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use super::feed::Feed;
 use super::feed_position::confirmed;
 use super::feed_replay::Source;
-use crate::api::{ConnId, Frame, Name, Record};
+use crate::api::{ConnId, EntryId, Frame, Name, Record};
 use crate::context::Context;
 use crate::feed::{self, Cursor, Start};
 use crate::history::{
@@ -71,8 +71,26 @@ impl FeedProgress {
             head: cx.stamps.head(),
             start: self.archive_start.clone(),
             after: self.after.clone(),
+            evicted: match self.is_confirmed() {
+                true => BTreeMap::new(),
+                false => self.evicted(cx, feed),
+            },
         }));
         fetch
+    }
+
+    fn evicted(&self, cx: &Context, feed: &Feed) -> BTreeMap<Name, Vec<EntryId>> {
+        let held = feed.sources(cx).into_iter().flat_map(|(channel, _)| {
+            let losses = channel.history.losses.iter();
+            losses.map(|mark| (&channel.name, mark))
+        });
+        let mut evicted = BTreeMap::<_, Vec<_>>::new();
+        for (name, mark) in held.chain(cx.channels.forgotten_losses()) {
+            if self.start.lacks(name, Some(mark.id()), mark.ts, mark.stamp) {
+                evicted.entry(name.clone()).or_default().push(mark.id());
+            }
+        }
+        evicted
     }
 
     /// Returns the frames for an answer, and whether another batch follows. The batch ends before it exceeds `room`

@@ -1,5 +1,10 @@
 //! The events and actions of links, and of a server that dials.
 
+use std::collections::BTreeMap;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
+
 use mles_cases::Item;
 use serde_json::json;
 
@@ -8,6 +13,9 @@ use super::{Player, not_open};
 use crate::case::holds;
 use crate::wire::{Frame, Opcode};
 use crate::{Heard, Judged, Kind, Link, Stop, clock};
+
+/// How often each end of a link sends a ping (U1.6).
+const PING_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Player<'_> {
     /// The function that plays an item, if that is in this module.
@@ -153,7 +161,7 @@ impl Player<'_> {
         self.peers
             .values
             .set("address", json!(dialer.urls.get(entry)));
-        let dial = dialer.dial_to(entry, self.patience)?;
+        let dial = while_pinging(&mut self.links, || dialer.dial_to(entry, self.patience))?;
         if action.is("full") {
             dial.no_room()?;
         } else if entry < dialer.uids.len() {
@@ -170,7 +178,8 @@ impl Player<'_> {
     fn undialed(&mut self, action: &Item) -> Judged {
         let dialer = self.dialer.as_mut().ok_or_else(no_lists)?;
         let time = action.millis("undialed").unwrap_or_default();
-        dialer.undialed(time, &format!("no dial for {:.1} s", time.as_secs_f32()))
+        let expected = format!("no dial for {:.1} s", time.as_secs_f32());
+        while_pinging(&mut self.links, || dialer.undialed(time, &expected))
     }
 
     /// Leaves the masking to the session: the tester is the server of a connection that was dialed.
@@ -190,6 +199,23 @@ impl Player<'_> {
             .for_each(Link::leave);
         self.test.has_path(&[]).map_err(Stop::on_the_way)
     }
+}
+
+/// Pings the links during a long wait, so that the server does not close them as silent (U1.6).
+/// It reads nothing from them, because a later action may expect what has arrived.
+fn while_pinging<T>(links: &mut BTreeMap<String, Link>, wait: impl FnOnce() -> T) -> T {
+    thread::scope(|scope| {
+        let (_waiting, wait_ends) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while wait_ends.recv_timeout(PING_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                for link in links.values_mut().filter(|link| link.session.answers_pings) {
+                    // The next action on a broken link reports the failure.
+                    let _ = link.session.send(&Frame::ping(""));
+                }
+            }
+        });
+        wait()
+    })
 }
 
 fn no_lists() -> Stop {

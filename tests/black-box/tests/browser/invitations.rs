@@ -61,15 +61,9 @@ impl House {
         tab.wait_for(JOINED);
     }
 
-    /// Waits until the page has asked about the key and has joined both its channels, and deletes the key.
-    /// A connection that is still under way would count as a try with a wrong key.
+    /// Deletes the key. A connection that is still under way would count as a try with a wrong key.
     fn remove_guest(&self, tab: &Tab) {
-        tab.run("document.head.append(Object.assign(document.createElement('script'), { type: 'module', src: '/store.js' }))");
-        tab.wait_for("window.store");
-        tab.expect(
-            "[...store.channels.values()].filter(({ client }) => client.live && store.descriptions.get(client.key)).length",
-            2,
-        );
+        await_guest_connections(tab);
         self.folder.replace("keys", OTHERS);
     }
 
@@ -79,6 +73,16 @@ impl House {
         tab.run("sessionStorage.clear()");
         tab.go(&format!("{}{fragment}", self.page));
     }
+}
+
+/// Waits until the page has asked about the guest's key and has joined both of its channels.
+fn await_guest_connections(tab: &Tab) {
+    tab.run("document.head.append(Object.assign(document.createElement('script'), { type: 'module', src: '/store.js' }))");
+    tab.wait_for("window.store");
+    tab.expect(
+        "[...store.channels.values()].filter(({ client }) => client.live && store.descriptions.get(client.key)).length",
+        2,
+    );
 }
 
 /// Presses Join. An empty name leaves the field as it is.
@@ -265,6 +269,8 @@ pub(super) fn an_invited_owner(binary: &Binary) {
     tab.wait_for(JOINED);
     leave(&tab);
     house.join(&tab, AS_GUEST, "bob");
+    // Firefox logs an error if the user leaves a page that is still connecting.
+    await_guest_connections(&tab);
     house.restart(&tab, "#channel=cellar");
     join_as(&tab, "");
     tab.wait_for(&format!("{JOINED} && {}", says("members", "Alice M")));

@@ -61,7 +61,8 @@ impl House {
         tab.wait_for(JOINED);
     }
 
-    /// Deletes the key. A connection that is still under way would count as a try with a wrong key.
+    /// Deletes the guest's key once the page has connected. An unfinished connection would count
+    /// as a try with a wrong key.
     fn remove_guest(&self, tab: &Tab) {
         await_guest_connections(tab);
         self.folder.replace("keys", OTHERS);
@@ -75,7 +76,7 @@ impl House {
     }
 }
 
-/// Waits until the page has asked about the guest's key and has joined both of its channels.
+/// Waits until the page has the description of the guest's key and has joined both channels.
 fn await_guest_connections(tab: &Tab) {
     tab.run("document.head.append(Object.assign(document.createElement('script'), { type: 'module', src: '/store.js' }))");
     tab.wait_for("window.store");
@@ -269,7 +270,7 @@ pub(super) fn an_invited_owner(binary: &Binary) {
     tab.wait_for(JOINED);
     leave(&tab);
     house.join(&tab, AS_GUEST, "bob");
-    // Firefox logs an error if the user leaves a page that is still connecting.
+    // Firefox logs an error if a navigation interrupts a WebSocket that is still connecting.
     await_guest_connections(&tab);
     house.restart(&tab, "#channel=cellar");
     join_as(&tab, "");

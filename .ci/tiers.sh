@@ -21,7 +21,6 @@ python_lints() {
     $venv/bin/ruff format --check --quiet .
     $venv/bin/ruff check --quiet .
     $venv/bin/mypy --strict tests/faults.py packaging/cargo/lock.py packaging/licences.py
-    $venv/bin/mypy --strict tests/released/api tests/released/libraries
     $venv/bin/mypy --strict spec/examples/first.py spec/vectors/folding.py
     $venv/bin/mypy --strict tests/manual tests/conformance/repeat.py
     $venv/bin/mypy --strict tests/memory
@@ -31,7 +30,7 @@ python_lints() {
     $venv/bin/mypy --strict spec/examples/{first_client,client,client_entries,siphash,test_client}.py
     (cd spec/vectors && ../../$venv/bin/mypy --strict --follow-imports=silent -m models.access -m models.private -m models.gcm -m models.chat_links -m models.snapshots -m models.feeds -m models.receipts -m models.alerts -m port)
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/private.py spec/examples/test_private.py
-    $venv/bin/mypy --strict tests/browsers/driver.py tests/bench/plain_http.py tests/bench/archive.py tests/bench/who.py tests/bench/feeds.py
+    $venv/bin/mypy --strict tests/browsers/driver.py tests/bench/plain_http.py tests/bench/archive.py tests/bench/who.py tests/bench/feeds.py tests/bench/synced.py
     $venv/bin/mypy --strict tests/bench/{outage,replica,sensors}.py tests/bench/page.py tests/bench/files.py tests/bench/chromium.py tests/simulator/tests/*.py
     .ci/python lints
 }
@@ -64,7 +63,7 @@ tests_with_tools() {
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root:: \
         the_printed_commands_work_on_another_machine a_long_wait_ends_only_dead_connections
     # With --lib, Cargo would compile the unit tests of the core again.
-    tests --exclude mles-sansio --lib --test acme --test d3a7d78 -- --ignored --skip a_user_who_takes_no_events
+    tests --exclude mles-sansio --lib --test acme --test stored -- --ignored --skip a_user_who_takes_no_events
     tests --test ports --test node -- --ignored
 }
 
@@ -93,19 +92,9 @@ simulator_page() {
     CHROMIUM=chromium-headless-shell PYTHONPATH=tests/bench python3 -m unittest discover tests/simulator/tests
 }
 
-# Programs written for a released commit must still compile.
-rust_api() {
-    python3 -m unittest discover tests/released/api
-    tests/released/api/check.py
-}
-
-library_apis() {
-    tests/released/libraries/check
-}
-
-# The library, and the modules of the chat page.
+# The library, what its releases have stored, and the modules of the chat page.
 javascript_package() {
-    node --test page/*.test.js page/model/*.test.js javascript/*.test.js
+    node --test page/*.test.js page/model/*.test.js javascript/*.test.js tests/stored/libraries/*/*.test.mjs
     .ci/javascript-package
 }
 

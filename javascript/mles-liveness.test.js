@@ -263,7 +263,7 @@ test('the client connects again with the network, and tests the connection of a 
   look(true);
   look(false); // at once, not after the delay
   assert.deepEqual([w.sockets.length, w.client.status], [5, 'connecting']);
-  w.client.close();
+  w.client.abort();
   page.dispatchEvent(new Event('online'));
   assert.equal(w.sockets.length, 5);
 });

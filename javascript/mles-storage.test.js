@@ -5,9 +5,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { A, B, answer, finish, lose, receipt, settled, world } from './testing.js';
+import { NotStoredError } from './mles.js';
+import { A, B, answer, entry, finish, lose, receipt, settled, world } from './testing.js';
 
 const report = (fields) => `${JSON.stringify(fields)}\n`;
+const NOT_STORED = ['1 message was delivered, but may not be stored.', undefined];
 const promise = (w, accepted) => answer(w, { accepted, keep: '1y', stored: true });
 
 /** A client whose messages have receipts, but no reports. */
@@ -83,26 +85,26 @@ test('finish() leaves after the last report, even across a crash', async () => {
   assert.deepEqual([w.end, w.said(), w.unstored], ['done', ['a'], []]);
 });
 
-test('finish() resolves after five seconds without a report', async () => {
+test('finish() fails after 30 seconds without a report', async () => {
   const w = withAccepted('a', 'b');
   finish(w);
-  w.pass(4000);
+  w.pass(29_000);
   w.get(report({ stored: 1 }));
-  w.pass(4999);
+  w.pass(29_999);
   assert.deepEqual(w.unstored, []);
   w.pass(1);
   await settled();
-  assert.deepEqual([w.end, w.unstored, w.timers.size], ['done', ['b'], 0]);
+  assert.deepEqual([w.end, w.unstored, w.timers.size], [NOT_STORED, ['b'], 0]);
 });
 
 for (const code of [1006, 1012, 4001]) {
-  test(`finish() resolves if code ${code} ends its wait for a report`, async () => {
+  test(`finish() fails if code ${code} ends its wait for a report`, async () => {
     const w = withAccepted('a');
     finish(w);
     w.close(code);
     w.pass(5000);
     await settled();
-    assert.deepEqual([w.end, w.unstored, w.timers.size], ['done', ['a'], 0]);
+    assert.deepEqual([w.end, w.unstored, w.timers.size], [NOT_STORED, ['a'], 0]);
   });
 }
 
@@ -117,7 +119,7 @@ test('after an earlier crash, finish() waits for the next server without a limit
 });
 
 for (const [cause, happen] of Object.entries({
-  'close()': (w) => w.client.close(),
+  'abort()': (w) => w.client.abort(),
   'a refusal': (w) => w.close(4001),
   'a server without reports': (w) => {
     lose(w);
@@ -151,7 +153,7 @@ test('at most 64 MiB wait for their reports', () => {
 test('finish() outlasts a late crash with four seconds of downtime', () => {
   const w = withAccepted('a');
   finish(w);
-  w.pass(4800);
+  w.pass(29_800);
   for (let down = 0; down <= 4000;) {
     w.close(1006);
     down += w.detail.retryIn;
@@ -168,8 +170,55 @@ test('a second lost connection does not prolong the wait for a report', () => {
   finish(w);
   lose(w);
   promise(w, 1);
-  w.pass(3000);
+  w.pass(28_000);
+  assert.deepEqual(w.unstored, []);
   w.close(1006);
   w.pass(2000);
   assert.deepEqual(w.unstored, ['a']);
+});
+
+test('an unstored message leaves the client running, and fails finish() once', async () => {
+  const w = withAccepted('a', 'b');
+  w.get(report({ unstored: 2 }));
+  w.client.send('c');
+  w.get(receipt(`${A}.3`, 3), report({ stored: 3 }));
+  const finished = w.client.finish();
+  w.close(1000);
+  await assert.rejects(finished, (error) => error instanceof NotStoredError && error.count === 2);
+  await w.client.finish();
+});
+
+test('a message that has not arrived outranks one that is not stored', async () => {
+  const w = withAccepted('a');
+  w.get(report({ unstored: 1 }));
+  w.client.send('too large');
+  w.close(1009);
+  await assert.rejects(w.client.finish(), { name: 'Error', message: /too large: 1/ });
+});
+
+test('a receipt can say that its message is not stored (V7.5)', async () => {
+  const w = withAccepted();
+  lose(w);
+  answer(w, { accepted: 0 });
+  for (const text of 'abc') w.client.send(text);
+  finish(w);
+  w.get(entry(`${A}.2`, '', { uid: 'alice', accepted: 2, stored: false }), receipt(`${A}.3`, 3));
+  w.close(1000);
+  await settled();
+  assert.deepEqual([w.end, w.unstored], [NOT_STORED, ['b']]);
+});
+
+test('close() waits for the reports, and fails if a message is not stored', async () => {
+  const w = withAccepted('a', 'b');
+  const closed = w.client.close();
+  w.get(report({ stored: 1 }), report({ unstored: 2 }));
+  w.close(1000);
+  await assert.rejects(closed, { name: 'NotStoredError', count: 1 });
+  assert.deepEqual([w.unstored, w.atExit()], [['b'], null]);
+});
+
+test('a program that never finishes fails at its end', () => {
+  const w = withAccepted('a');
+  w.get(report({ unstored: 1 }));
+  assert.ok(w.atExit() instanceof NotStoredError);
 });

@@ -9,7 +9,7 @@
 export type When = 'history' | 'missed' | 'live';
 
 /**
- * - `idle`: connect() was not called, or close() was
+ * - `idle`: connect() was not called, or close() or abort() was
  * - `connecting`: until the server answers the header
  * - `joined`: on the channel. A server that says nothing for a second may still refuse the name
  * - `waiting`: disconnected; tries again in `retryIn` ms
@@ -66,9 +66,6 @@ export interface MlesMessageEvent extends Event, Entry {
   /** The name under which the sender joined, or the address (`wss://…`) of a bridged server. Undefined without entries. */
   readonly uid?: string;
 }
-
-/** @deprecated Use `MlesMessageEvent`. This name hides the browser's own `MessageEvent`. */
-export interface MessageEvent extends MlesMessageEvent {}
 
 /** A message without its payload. Request the payload from `messagesUrl()`, followed by `/` and the id. */
 export interface StubEvent extends Event, Required<Entry> {
@@ -244,7 +241,15 @@ export interface Options {
     after?(ms: number, run: () => void): () => void;
     random?(): number;
     reach?(url: string): Promise<boolean>;
+    atExit?(check: () => Error | null): () => void;
   };
+}
+
+/** Every message was delivered, but the server may not have stored some of them. Don't send them again. */
+export class NotStoredError extends Error {
+  constructor(count: number);
+  /** How many messages may not be stored. The event `unstored` has fired for each of them. */
+  readonly count: number;
 }
 
 /** A name on a channel. Reconnects by itself, and gives each message once. */
@@ -305,12 +310,17 @@ export class Client extends EventTarget {
   connect(): void;
   /** Tests the connection, and replaces it if it is dead. The client does so by itself: README.md says when. */
   check(): void;
-  /** Leaves the channel at once. No event follows. What was sent just before may be lost: finish() waits for it. */
-  close(): void;
+  /**
+   * Like finish(), but only events about own messages follow, and it gives up after 30 s if the server cannot be reached. If no code
+   * waits for the promise, its error is printed, and makes the exit status of Node.js 1. An error that finish() has reported is not repeated.
+   */
+  close(): Promise<void>;
+  /** Leaves the channel at once, without an error. Messages that have not arrived are lost, unless connect() is called again. */
+  abort(): void;
   /**
    * Sends everything, connecting if necessary, and leaves the channel when the server has accepted it. While the server cannot
    * be reached, it goes on trying. Rejected with an Error, which may have a close code as `code`, if something may not have arrived.
-   * Also waits for storage reports. After 5 s without a report, it fires `unstored` and resolves.
+   * Also waits for storage reports. Rejected with a NotStoredError if everything has arrived, but `unstored` has fired.
    */
   finish(): Promise<void>;
   /** Closes the connection. The client connects again after a delay, or when connect() is called. */
@@ -375,7 +385,7 @@ export class ReplayMatcher<Item extends { key: number; own: unknown }> {
   take(key: number): Item | null;
 }
 
-// For feed.js. These declarations are not part of the stable interface.
+// For feed.js and private.js. These declarations are not part of the stable interface.
 export const CLOCK: { now(): number; after(ms: number, run: () => void): () => void; random(): number };
 export class Download {
   constructor(socket: unknown, response: unknown, clock: typeof CLOCK);
@@ -383,6 +393,10 @@ export class Download {
   reset(): void;
   keepAlive(): boolean;
 }
+export class Closing extends Promise<void> {
+  static of(outcome: Promise<void>): Promise<void>;
+}
+export function interruption(): Error;
 export function addressOf(text: string): string;
 export function newToken(): string;
 export function openSocket(WebSocket: unknown, url: string): any;

@@ -22,8 +22,10 @@ const INCUMBENT_MS = 5_000; // the server gives the older of two connections to 
 const ANSWER_MS = 10_000; // for the server to answer the header of a probe
 const CONSENT_MS = 1_000; // without an answer to the header, after which the server has let this client in, or soon will
 const CLOSE_MS = 15_000; // for the last receipts, and for the server to answer a close frame
-const REPORT_MS = 5_000; // that finish() waits for the next storage report
+const REPORT_MS = 30_000; // that finish() and close() wait for the next storage report
+const REPORT_OFFLINE_MS = 5_000; // without a connection, after which that wait ends early
 const REPORT_RETRY_MS = 800; // the longest backoff during that wait
+const GIVE_UP_MS = 30_000; // that close() tries to reach the server
 const CLOSES_MAX = 3; // close frames without an answer
 const SMALL_MAX = 16 * 1024; // bytes of a message that never waits for the server's memory
 const PROGRESS_MIN = 1024; // bytes between two looks that show a message in transit; the server's pings are smaller
@@ -311,11 +313,11 @@ function parseId(id) {
 }
 
 /** The entry or the receipt in a split frame, or null if its envelope is malformed (E1.4). */
-function parseEntry({ uid, ts, at: id, sent, accepted, size, kind, expired }, data) {
+function parseEntry({ uid, ts, at: id, sent, accepted, stored, size, kind, expired }, data) {
   const { server, number } = parseId(id) ?? {};
   if (typeof uid !== 'string' || !isWhole(ts) || server === undefined || !(accepted === undefined || isWhole(accepted))) return null;
   const stub = data === '' && isWhole(size) ? { size, kind: kind === 'text' ? kind : 'binary', expired: expired === true } : undefined; // V1.3
-  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted, stub };
+  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted, isUnstored: stored === false, stub };
 }
 
 /** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. Returns the evicted value, if any. */
@@ -497,7 +499,9 @@ class Outgoing {
     const messages = this.unconfirmed.splice(0, Math.max(0, number - this.#confirmed));
     for (const message of messages) {
       this.#confirmed += 1;
-      if (!message.accepted) this.reports.expect(this.#confirmed, message);
+      if (message.accepted) continue;
+      if (receipt.isUnstored && this.#confirmed === number) this.reports.unstored.push(message); // V7.5
+      else this.reports.expect(this.#confirmed, message);
     }
     this.accepted = Math.max(this.accepted, this.#confirmed);
     if (messages.length > 0 && this.#confirmed === number && receipt.id !== undefined) {
@@ -601,6 +605,45 @@ export function authorizationOf(key) {
 
 // --- The client ---
 
+const exitChecks = new Set();
+
+/** @param {unknown} problem Is printed, and makes the exit status of Node.js 1. The program goes on. */
+function failProgram(problem) {
+  console.error('mles:', problem);
+  if (globalThis.process?.on) globalThis.process.exitCode ||= 1;
+}
+
+function runExitChecks() {
+  for (const problem of [...exitChecks].map((check) => check())) if (problem !== null) failProgram(problem.message);
+}
+
+/** The result of close(). If no code waits for it, its error goes to failProgram(), because an unhandled rejection would end the program. */
+export class Closing extends Promise {
+  #isObserved = false;
+
+  static get [Symbol.species]() {
+    return Promise;
+  }
+
+  /** @param {Promise<void>} outcome */
+  static of(outcome) {
+    const closing = new Closing((resolve) => resolve(outcome));
+    Promise.prototype.then.call(closing, null, (error) => {
+      if (!closing.#isObserved && error.name !== 'AbortError') failProgram(error);
+    });
+    return closing;
+  }
+
+  /** @type {Promise<void>['then']} */
+  then(onResolved, onRejected) {
+    this.#isObserved = true;
+    return super.then(onResolved, onRejected);
+  }
+}
+
+/** The error of finish() and close() if the program itself has interrupted them. */
+export const interruption = () => Object.assign(new Error('The client was aborted or reopened before everything had arrived.'), { name: 'AbortError' });
+
 export const CLOCK = {
   now: () => performance.now(),
   date: () => Date.now(), // goes on while the device sleeps
@@ -609,6 +652,14 @@ export const CLOCK = {
     return () => clearTimeout(timer);
   },
   random: Math.random,
+  /** @type {(check: () => Error | null) => () => void} Fails a Node.js program if the check returns an error at its end. Returns a function that cancels. */
+  atExit(check) {
+    const { process } = globalThis;
+    if (!process?.on) return () => {};
+    if (!process.listeners('exit').includes(runExitChecks)) process.on('exit', runExitChecks);
+    exitChecks.add(check);
+    return () => exitChecks.delete(check);
+  },
   /** Whether anything answers at the address of a WebSocket. */
   async reach(url) {
     try {
@@ -745,6 +796,17 @@ export class Download {
   }
 }
 
+/** Every message was delivered, so the caller must not send any of them again. */
+export class NotStoredError extends Error {
+  name = 'NotStoredError';
+
+  /** @param {number} count How many messages the server may not have stored. */
+  constructor(count) {
+    super(`${count === 1 ? '1 message was' : `${count} messages were`} delivered, but may not be stored.`);
+    this.count = count;
+  }
+}
+
 const isUnaccepted = (message) => !message.accepted;
 
 /** @type {(link: object) => number} Bytes of messages that have left the WebSocket's buffer. */
@@ -760,7 +822,6 @@ function end(link) {
  * message; mles.d.ts has the types.
  */
 export class Client extends EventTarget {
-  status = 'idle';
   live = false; // the history is over
   hasEntries = false; // the last server that has answered
   rights; // 'read', 'write' or 'read+write': by the link, until a server with entries tells (A5.3)
@@ -773,6 +834,7 @@ export class Client extends EventTarget {
   moderate = false; // the key may delete the messages of others
   access; // the tag of the key, with the option `watchKey` (A11.1)
 
+  #status = 'idle';
   #watchesKey;
   #marked; // the server marks the end of the history (J2.8)
   #proven; // that is certain
@@ -804,8 +866,12 @@ export class Client extends EventTarget {
   #tries = 0; // since a connection lasted
   #dials = 0;
   #lost = 0; // own messages whose state is `doubt` or `large`
+  #unstored = 0; // events `unstored` that no NotStoredError has reported
   #finishing = null; // { promise, resolve, reject } of finish()
-  #reportWait = null; // { first, cancel, isRestarted } while finish() waits only for storage reports
+  #cancelGiveUp = null; // a function, while close() is sending
+  #cancelExitCheck = null; // a function, from send() until the program has learned the outcome or has called abort()
+  #reportWait = null; // { first, cancel, cancelOffline, isRestarted } while finish() waits only for storage reports
+  #problem = explainClose(1006, false).text; // why the last connection has ended
   #closes = 0; // close frames without an answer
   #taken = 0; // tries after 4002
   #ownNames; // those that the key is bound to, if the link has told
@@ -877,6 +943,15 @@ export class Client extends EventTarget {
     [this.#isRestored, this.#needsStart] = [true, stored.start === undefined];
   }
 
+  get status() {
+    return this.#isClosing ? 'idle' : this.#status;
+  }
+
+  /** Whether close() is still sending. The client then skips the messages of others, and a later connect() fetches them. */
+  get #isClosing() {
+    return this.#cancelGiveUp !== null;
+  }
+
   /** A text with which a later client continues after the last event. Undefined while ids do not describe what has been delivered. */
   get position() {
     if (this.#received === null || this.#guesser.isNeeded || !this.#receives || (this.#isFirst && !this.#isRestored)) return undefined;
@@ -933,7 +1008,7 @@ export class Client extends EventTarget {
     const header = headerOf({ name, channel, key, watch: 0, entries: newSecret(), sent: 0, ...fields });
     return new Promise((resolve, reject) => {
       // A server without watchers would take the header for a second join.
-      if (this.status !== 'joined' || this.keep === undefined) throw new Error('The client has not joined a server that supports reports.');
+      if (this.#status !== 'joined' || this.keep === undefined) throw new Error('The client has not joined a server that supports reports.');
       if (utf8(header).length > HEADER_MAX || fields.owners?.length > OWNERS_MAX) throw new Error('The report is too long.');
       const socket = new this.#WebSocket(this.url, 'mles-websocket');
       const settle = (answer) => {
@@ -958,36 +1033,99 @@ export class Client extends EventTarget {
 
   /** Connects now. Replaces the connection if there is one. */
   connect() {
+    const isReopened = this.#isClosing;
+    if (isReopened) this.#reject(interruption());
+    if (isReopened || !this.#isAllAccepted) this.#checkAtExit();
+    this.#open();
+  }
+
+  /** A subclass sees the client's own attempts as calls of connect(), except those that must not end close(). */
+  #reconnect() {
+    if (this.#isClosing) this.#open();
+    else this.connect();
+  }
+
+  #open() {
     const old = this.#link;
     this.#drop();
     this.#listen();
     if (old !== null) {
       this.#settle(old);
-      if (this.status === 'idle') return; // a listener has closed it
+      if (this.#status === 'idle') return; // a listener has closed it
     }
     this.#use(this.#dial());
   }
 
-  /** Leaves the channel at once. No event follows. What was sent just before may be lost: finish() waits for it. */
+  /** Like finish(), but delivers no further messages, and gives up if the server cannot be reached. */
   close() {
+    if (this.#cancelExitCheck === null) {
+      this.abort();
+      return Promise.resolve();
+    }
+    if (!this.#isClosing) this.#giveUpLater();
+    this.#guesser.isSkipping = true;
+    const finished = this.#beginFinishing();
+    if (this.#isAllAccepted && this.storing.length === 0) this.#succeed();
+    else this.#leave();
+    return Closing.of(finished);
+  }
+
+  #giveUpLater() {
+    this.#cancelGiveUp = this.#clock.after(GIVE_UP_MS, () => {
+      if (this.#link?.joined || this.#reportWait !== null) return this.#giveUpLater(); // these waits have their own limits
+      if (this.#isAllAccepted) return this.#succeed();
+      this.#reject(new Error(`${this.#lossText} ${this.#problem}`));
+      this.abort();
+    });
+  }
+
+  get #lossText() {
+    return `Messages that were not sent, or may not have arrived: ${new Set([...this.unsent, ...this.unsure]).size}.`;
+  }
+
+  /** What the program has to learn about messages that the client no longer tries to send, or null. */
+  get #failure() {
+    if (this.#lost > 0) return new Error(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
+    return this.#unstored > 0 ? new NotStoredError(this.#unstored) : null;
+  }
+
+  #checkAtExit() {
+    this.#cancelExitCheck ??= this.#clock.atExit(() => {
+      const isUnfinished = this.unsent.length > 0 || (this.hasEntries && this.unsure.length > 0);
+      return isUnfinished ? new Error(`${this.#lossText} Await finish() before the program ends, or call abort().`) : this.#failure;
+    });
+  }
+
+  /** Leaves the channel at once. No event follows. Messages that have not arrived are lost, unless connect() is called again. */
+  abort() {
     this.#giveUpReports();
     this.#drop();
     this.#listening?.abort();
     this.#listening = null;
-    this.status = 'idle';
-    this.#finished('The client was closed before everything had arrived.');
+    this.#status = 'idle';
+    this.#unstored = 0;
+    this.#reject(interruption());
+    this.#endFinishing();
   }
 
   /**
    * Sends what waits, and leaves the channel when the server has accepted everything. While the server cannot be reached,
-   * the client goes on trying. The promise is rejected if something has not arrived, or may not have.
+   * the client goes on trying. The promise is rejected if something may not have arrived, or may not be stored.
    */
   finish() {
+    if (this.#finishing !== null) return this.#finishing.promise;
+    const promise = this.#beginFinishing();
+    this.#leave();
+    return promise;
+  }
+
+  /** @returns {Promise<void>} */
+  #beginFinishing() {
     if (this.#finishing !== null) return this.#finishing.promise;
     const promise = new Promise((resolve, reject) => { this.#finishing = { resolve, reject }; });
     this.#finishing.promise = promise;
     this.#closes = 0;
-    this.#leave();
+    this.#checkAtExit();
     return promise;
   }
 
@@ -996,12 +1134,12 @@ export class Client extends EventTarget {
     const link = this.#link;
     if (this.#finishing === null || link?.closing) return;
     if (this.#awaitReports()) {
-      if (link === null && this.status !== 'waiting') this.connect();
+      if (link === null && this.#status !== 'waiting') this.#reconnect();
       return;
     }
     const hasUnconfirmed = this.#outgoing.unconfirmed.length > 0;
     if (this.#pending.length + this.#guesser.doubtful.length > 0 || (hasUnconfirmed && (link === null || link.awaitsCount))) {
-      if (link === null && this.status !== 'waiting') this.connect();
+      if (link === null && this.#status !== 'waiting') this.#reconnect();
     } else if (hasUnconfirmed && link.mode === 'entries' && awaitsReceipts) { // a close frame would drop them (X1.5)
       if (link.timers.receipts === undefined) this.#awaitReceipts(link);
     } else if (link?.joined) {
@@ -1041,6 +1179,7 @@ export class Client extends EventTarget {
     } else if (this.#reportWait?.first !== first) {
       this.#startReportWait({ first, isRestarted: false });
     }
+    this.#limitOfflineWait();
     return this.#reportWait !== null;
   }
 
@@ -1048,6 +1187,18 @@ export class Client extends EventTarget {
   #startReportWait(wait) {
     this.#endReportWait();
     this.#reportWait = { ...wait, cancel: this.#clock.after(REPORT_MS, () => this.#stopWaiting()) };
+  }
+
+  /** Only a server that has answered may take long for a report. */
+  #limitOfflineWait() {
+    const wait = this.#reportWait;
+    if (wait === null) return;
+    if (this.#link?.mode === 'entries') {
+      wait.cancelOffline?.();
+      wait.cancelOffline = undefined;
+    } else {
+      wait.cancelOffline ??= this.#clock.after(REPORT_OFFLINE_MS, () => this.#stopWaiting());
+    }
   }
 
   #stopWaiting() {
@@ -1062,6 +1213,7 @@ export class Client extends EventTarget {
 
   #endReportWait() {
     this.#reportWait?.cancel();
+    this.#reportWait?.cancelOffline?.();
     this.#reportWait = null;
   }
 
@@ -1071,21 +1223,33 @@ export class Client extends EventTarget {
   }
 
   #emitUnstored() {
-    for (const message of this.#outgoing.reports.unstored.splice(0)) this.#emit('unstored', { message });
+    const messages = this.#outgoing.reports.unstored.splice(0);
+    this.#unstored += messages.length;
+    for (const message of messages) this.#emit('unstored', { message });
   }
 
   #succeed() {
-    if (this.#lost > 0) this.#finished(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
-    this.#finishing?.resolve();
+    this.#giveUpReports();
+    const failure = this.#failure;
+    if (failure === null) this.#finishing?.resolve();
+    else this.#finishing?.reject(failure);
     this.#finishing = null;
-    this.close();
+    this.abort();
   }
 
-  /** Rejects the promise of finish(), if it was called. */
-  #finished(text, code) {
-    this.#endReportWait();
-    this.#finishing?.reject(Object.assign(new Error(text), { code }));
+  /** @param {Error} error Ends finish() or close(), if one of them was called. */
+  #reject(error) {
+    if (this.#finishing === null) return;
+    this.#finishing.reject(error);
     this.#finishing = null;
+    this.#endFinishing();
+  }
+
+  #endFinishing() {
+    this.#endReportWait();
+    this.#cancelGiveUp?.();
+    this.#cancelExitCheck?.();
+    this.#cancelGiveUp = this.#cancelExitCheck = null;
   }
 
   /** Closes the connection and connects again after the usual delay, or when connect() is called before. */
@@ -1160,6 +1324,7 @@ export class Client extends EventTarget {
     this.#returning = this.#hasBegun;
     this.#link = link;
     this.live = false;
+    this.#guesser.isSkipping = this.#isClosing;
     this.#guesser.begin(this.#returning && this.#marked);
     this.#setStatus('connecting', {});
   }
@@ -1188,7 +1353,7 @@ export class Client extends EventTarget {
     if (name === undefined) return this.#closed(link, 4000, '', true);
     [this.name, this.#ownNames] = [name, namesOf(name)];
     this.names.add(name);
-    this.connect();
+    this.#reconnect();
   }
 
   #attend(link) {
@@ -1206,7 +1371,7 @@ export class Client extends EventTarget {
     const due = this.#clock.date() + WATCH_MS;
     const [sentBefore, wasSending] = [bytesSentOn(link), link.socket.bufferedAmount > 0];
     link.timers.watch = this.#clock.after(WATCH_MS, () => {
-      if (this.#clock.date() - due > SLEPT_MS) return this.connect();
+      if (this.#clock.date() - due > SLEPT_MS) return this.#reconnect();
       const now = this.#clock.now();
       if (link.download?.keepAlive()) link.tested = now;
       if ((wasSending || link.socket.bufferedAmount > 0) && bytesSentOn(link) - sentBefore >= PROGRESS_MIN) link.tested = now;
@@ -1225,8 +1390,8 @@ export class Client extends EventTarget {
     this.#listening = new AbortController();
     const { signal } = this.#listening;
     this.#hidden = globalThis.document?.hidden ? this.#clock.date() : null;
-    const isOn = () => ['connecting', 'joined', 'waiting'].includes(this.status);
-    globalThis.addEventListener?.('online', () => isOn() && this.connect(), { signal });
+    const isOn = () => ['connecting', 'joined', 'waiting'].includes(this.#status);
+    globalThis.addEventListener?.('online', () => isOn() && this.#reconnect(), { signal });
     globalThis.addEventListener?.('offline', () => this.check(), { signal }); // a server nearby may still be there
     const network = globalThis.navigator?.connection; // of phones with Chromium
     let type = network?.type;
@@ -1238,7 +1403,7 @@ export class Client extends EventTarget {
       const since = this.#hidden;
       this.#hidden = document.hidden ? this.#clock.date() : null;
       if (document.hidden) return;
-      if (this.status === 'waiting') this.connect();
+      if (this.#status === 'waiting') this.#reconnect();
       else if (since !== null && this.#clock.date() - since > HIDDEN_MS) this.check();
     }, { signal });
   }
@@ -1276,7 +1441,7 @@ export class Client extends EventTarget {
       if (this.#link !== link || link.test !== test) return;
       if (!isThere) {
         this.#testLess(); // a server with a limit for each address refuses probes in the same way
-        return this.connect();
+        return this.#reconnect();
       }
     } else if (code === 4002) {
       this.#silence = SILENCE_MS;
@@ -1307,7 +1472,7 @@ export class Client extends EventTarget {
     this.#silence = SILENCE_MS; // connections do break here
     this.#drop();
     const omitted = this.#settle(link, code, clean);
-    if (this.status === 'idle') return; // a listener has closed it
+    if (this.#status === 'idle') return; // a listener has closed it
     if (link.joined && this.#clock.now() - link.opened > STABLE_MS) this.#tries = this.#taken = 0;
     let { retry, text } = explainClose(code, true, reason);
     text = cause ?? text;
@@ -1322,28 +1487,32 @@ export class Client extends EventTarget {
       text = 'The server still has the connection that was lost.';
     } else if (code === 4002 && this.device !== undefined && !this.#hasNewDevice && (this.person !== undefined || this.#ownNames.length > 0)) {
       [this.device, this.#hasNewDevice] = [newSecret(), true]; // another client may have a copy of the value
-      return this.connect();
+      return this.#reconnect();
     } else if (code === 4002 && this.#ownNames.length > 0) {
       this.name = this.#ownNames[(this.#ownNames.indexOf(this.name) + 1) % this.#ownNames.length];
       this.names.add(this.name);
       this.#renames = (this.#renames + 1) % this.#ownNames.length;
-      if (this.#renames > 0) return this.connect();
+      if (this.#renames > 0) return this.#reconnect();
       text = `This key is in use on ${this.#ownNames.length} other devices on this channel: close one of them.`;
     }
+    this.#problem = text;
     if (!retry || !(this.#member || this.#retryFirst)) {
       if (this.#reportWait !== null && this.#isAllAccepted) return this.#succeed();
       this.#giveUpReports();
-      if (this.status === 'idle') return; // a listener has closed it
+      if (this.#status === 'idle') return; // a listener has closed it
       if (this.#outgoing.needsReceipts) this.#loseCount([]); // the user decides what is sent again
       else this.#outgoing.confirm(Infinity, this.#clock.now());
       this.#guesser.doubtful.splice(0).forEach((message) => this.#setState(message, 'doubt'));
       this.#setStatus(REFUSALS.has(code) ? 'refused' : 'closed', { code, reason, text, opened: link.opened !== null });
-      return this.#finished(text, code);
+      const isClosing = this.#isClosing; // even if a listener has just called close()
+      this.#reject(Object.assign(new Error(text), { code }));
+      if (isClosing) this.abort();
+      return;
     }
     const backoff = Math.round(retryDelay(this.#tries, this.#clock.random()));
     const delay = this.#reportWait === null ? backoff : Math.min(backoff, REPORT_RETRY_MS);
     this.#tries += 1;
-    this.#cancelRetry = this.#clock.after(delay, () => this.connect());
+    this.#cancelRetry = this.#clock.after(delay, () => this.#reconnect());
     this.#setStatus('waiting', { code, reason, text, opened: link.opened !== null, retryIn: delay });
   }
 
@@ -1409,7 +1578,7 @@ export class Client extends EventTarget {
   #give(entries) {
     const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
     for (const { data, uid, time, id, ts, sent, stub, joiner } of entries) {
-      if (!this.#receives) continue; // the loop still drives the guesser
+      if (!this.#receives || this.#isClosing) continue; // the loop still drives the guesser
       if (joiner === null) {
         if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
         const envelope = id === undefined ? undefined : { id, ts, ...(typeof sent === 'string' && { sent }) };
@@ -1418,7 +1587,7 @@ export class Client extends EventTarget {
       } else if (this.#addName(joiner) || when !== 'missed') { // a known name that has joined meanwhile is not news
         this.#emit('join', { name: joiner, when, time, id, envelope: id === undefined ? undefined : { id, ts } });
       }
-      if (this.status === 'idle') return; // a listener has closed it
+      if (this.#status === 'idle') return; // a listener has closed it
     }
   }
 
@@ -1454,7 +1623,7 @@ export class Client extends EventTarget {
     this.#replayPatience = 0;
     link.timers.live();
     const { arrived, unknown, lost } = this.#guesser.judge();
-    this.#guesser.isNeeded = link.mode === 'plain';
+    if (!this.#isClosing) this.#guesser.isNeeded = link.mode === 'plain';
     arrived.forEach((message) => this.#setState(message, 'sent'));
     unknown.forEach((message) => this.#setState(message, 'doubt'));
     this.#requeue(lost);
@@ -1544,7 +1713,7 @@ export class Client extends EventTarget {
   #receiveNotice(link, { gap, stored, unstored, deleted = [], state = this.#notices }) {
     link.frames -= 1; // the event `live` counts entries
     if (!Array.isArray(deleted) || !deleted.every(isRange) || !isState(state)) return this.#distrust(link);
-    this.#notices = state;
+    if (!this.#isClosing) this.#notices = state;
     if (deleted.length > 0) this.#emit('deleted', { ranges: deleted, includes: (target) => isInRanges(deleted, idOf(target)) });
     if (this.#link === link && gap === true) this.#emit('gap', {});
     if (!isWhole(stored ?? unstored)) return;
@@ -1567,7 +1736,7 @@ export class Client extends EventTarget {
     if (isNotice && this.keep !== undefined) return this.#receiveNotice(link, envelope);
     const entry = parseEntry(envelope, data);
     if (entry === null) return this.#distrust(link);
-    const isNew = this.#received.add(entry);
+    const isNew = this.#isClosing || this.#received.add(entry);
     if (entry.accepted !== undefined) {
       this.#confirm(link, entry.accepted, entry);
       link.timers.receipts?.(); // a server that slows this client is still reading (A8.5)
@@ -1589,7 +1758,7 @@ export class Client extends EventTarget {
     for (const message of confirmed) {
       const isAgain = !messages.has(message);
       if (!isAgain && message.state !== 'sent') this.#setState(message, 'sent');
-      if (this.status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: envelopeOf(message) });
+      if (this.#status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: envelopeOf(message) });
     }
     this.#emitUnstored();
   }
@@ -1621,6 +1790,7 @@ export class Client extends EventTarget {
   send(data) {
     const message = this.#messageOf(data);
     this.#pending.push(message);
+    this.#checkAtExit();
     this.#flush();
     return message;
   }
@@ -1636,6 +1806,7 @@ export class Client extends EventTarget {
     const message = this.#messageOf(data);
     message.state = 'checking';
     this.#guesser.recover(message);
+    this.#checkAtExit();
     return message;
   }
 
@@ -1650,6 +1821,7 @@ export class Client extends EventTarget {
   /** Sends a message again whose state is `doubt`. */
   resend(message) {
     this.#requeue([message], 'last');
+    this.#checkAtExit();
     this.#flush();
   }
 
@@ -1691,6 +1863,7 @@ export class Client extends EventTarget {
   #settle(link, code = 1006, clean = false) {
     // finish() needs time to send the messages again. Only one restart keeps its wait bounded.
     if (this.#reportWait?.isRestarted === false) this.#startReportWait({ first: this.#reportWait.first, isRestarted: true });
+    this.#limitOfflineWait();
     this.#give(this.#guesser.abort());
     this.#endTest(link);
     if (link.mode === 'entries') {
@@ -1774,11 +1947,12 @@ export class Client extends EventTarget {
   }
 
   #setStatus(status, detail) {
-    this.status = status;
+    this.#status = status;
     this.#emit('status', { status, ...detail });
   }
 
   #emit(type, members) {
+    if (this.#isClosing && members.message === undefined) return; // only own messages are still of interest
     this.dispatchEvent(Object.assign(new Event(type), members));
   }
 }
@@ -1945,6 +2119,7 @@ export function recognise(items, replay) {
  */
 class Guesser {
   isNeeded = false; // the client has messages without ids; otherwise filter() lets everything pass
+  isSkipping = false; // new entries are neither remembered nor yielded, so they are still new in the next replay
   doubtful = []; // own messages that may have been lost
   #seen = []; // items for ReplayMatcher: { n, key, isLarge, own }; own ones also have `returned` and `recovered`
   #count = 0; // of items
@@ -2046,6 +2221,7 @@ class Guesser {
     if (entry.joiner !== null) return yield entry;
     const item = known === undefined ? this.#matcher?.take(fingerprint(entry.data)) ?? null : known;
     if (item === null) {
+      if (this.isSkipping) return;
       this.#remember(entry.data, false);
       return yield entry;
     }

@@ -38,7 +38,9 @@ function start(t, replay, { stored, ...options } = {}) {
       queueMicrotask(() => w.give(header.entries, answer, ...replay(header), header.live));
     }
 
-    close() {}
+    close(code) {
+      queueMicrotask(() => this.onclose({ code, reason: '', wasClean: true }));
+    }
   }
   const fetch = async (url) => {
     w.deleted.push(url.split('/').slice(-3).join('/'));
@@ -46,7 +48,7 @@ function start(t, replay, { stored, ...options } = {}) {
   };
   const link = `https://example.org/#secret=${SECRET}`;
   w.client = new PrivateClient(link, { name: 'alice', WebSocket, fetch, ...options });
-  t.after(() => w.client.close());
+  t.after(() => w.client.abort());
   w.client.connect();
   return w;
 }
@@ -126,9 +128,23 @@ test('close() fires `unstored` even while a message waits for decryption', async
   w.give(receipt(`${A}.1`, 1));
   const { position } = w.client;
   w.give(entry(2, await fromBob(0, 'later')));
-  w.client.close();
+  w.client.abort();
   assert.deepEqual([unstored, w.client.position], [['mine'], position]);
   w.client.connect();
   assert.equal((await once(w.client, 'message'))[0].data, 'later');
   assert.deepEqual(unstored, ['mine']);
 });
+
+for (const method of ['finish', 'close']) {
+  test(`${method}() fails if a private message is not stored`, async (t) => {
+    const w = start(t, () => [], { stored: true });
+    await once(w.client, 'live');
+    const own = w.client.send('mine');
+    const left = w.client[method]();
+    while (own.state !== 'sent') await once(w.client, 'sending');
+    const unstored = once(w.client, 'unstored');
+    w.give(receipt(`${A}.1`, 1), '{"unstored":1}\n');
+    await assert.rejects(left, { name: 'NotStoredError', count: 1 });
+    assert.equal((await unstored)[0].message, own);
+  });
+}

@@ -2,7 +2,7 @@
 //
 // Private channels, which the server can't read. Ids such as D1.2 are clauses of spec/private.md. Needs mles.js and WebCrypto.
 
-import { Client, explainClose, isPrivateLink, parseLink, parsePosition, repairLink } from './mles.js';
+import { CLOCK, Client, Closing, NotStoredError, explainClose, interruption, isPrivateLink, parseLink, parsePosition, repairLink } from './mles.js';
 
 const RECORD = Uint8Array.of(0x40, 0, 0, 0, 0); // bytes 16 to 20 of all that is sealed
 const OVERHEAD = 38; // bytes that sealing adds before the padding
@@ -262,7 +262,7 @@ export class PrivateClient extends EventTarget {
   #pseudonym = null; // the sealed name; null if the key is bound to the name
   #device = 1; // the number behind it
   #renames = 0; // since the server last let this client in
-  #now;
+  #clock;
   #session = hex(crypto.getRandomValues(new Uint8Array(8)));
   #number = 0;
   #order = new Order();
@@ -275,6 +275,8 @@ export class PrivateClient extends EventTarget {
   #opening = null; // a promise, while one of them is being opened
   #isTelling = false;
   #isOpen = false; // between connect() and close()
+  #isAborted = false; // until the next send(), connect() or finish()
+  #cancelExitCheck = null; // a function, while the inner client does not know of every failure
   #hasStarted = false; // the inner client has connected once
   #isLive = false;
   #entries = new Map(); // id of a message -> the ids of its entries; there are several if it was sent again (D3.1)
@@ -298,7 +300,7 @@ export class PrivateClient extends EventTarget {
     const isBound = key !== '' && name !== '' && inner.key === key; // D1.7
     [this.#inner, this.name, this.title] = [inner, inner.name, title];
     this.names.add(this.name);
-    this.#now = options.clock?.date ?? Date.now;
+    this.#clock = { ...CLOCK, ...options.clock };
     this.#sealing = this.ready = Keys.of(secret).then(async (keys) => {
       if (!isBound) inner.name = this.#pseudonym = await keys.sealName(this.name);
       inner.channel = `${isPersonal ? '~' : ''}${keys.channel}`; // Y5.1
@@ -309,9 +311,11 @@ export class PrivateClient extends EventTarget {
     for (const type of ['message', 'stub', 'join', 'live', 'status', 'sending', 'accepted', 'reaccepted', 'unstored', 'gap', 'deleted', 'access']) {
       inner.addEventListener(type, (event) => {
         if (type === 'status' && (this.#rename(event) || this.#isPause(event))) return;
+        if (!this.#isOpen && event.message !== undefined) return this.#passOwn(event); // close() is still sending
+        if (!this.#isOpen && (type === 'status' || type === 'live')) return;
         const { data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved, id, ranges, includes } = event;
         this.#events.push({
-          type, now: this.#now(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved,
+          type, now: this.#clock.date(), data, name: joiner, when, count, status, code, reason, text, retryIn, message, moved,
           id, ranges, includes, position: inner.position, envelope: event.envelope, wasOpen: event.opened,
           describing: type === 'stub' ? (async () => (await describeStub(event)) ?? null)().catch(() => null) : undefined,
         });
@@ -354,7 +358,7 @@ export class PrivateClient extends EventTarget {
   // Connecting
 
   connect() {
-    this.#isOpen = true;
+    [this.#isOpen, this.#isAborted] = [true, false];
     if (this.#hasStarted) return this.#inner.connect();
     this.#sealing.then(() => { // with the ids of what an earlier client has sealed
       if (!this.#isOpen || this.#hasStarted) return;
@@ -367,31 +371,90 @@ export class PrivateClient extends EventTarget {
     });
   }
 
-  /** What has come and is not told yet waits for connect(): the server would not send it again. */
   close() {
-    this.#inner.close(); // first, because it may fire `unstored`
+    this.#stopTelling(({ message }) => message !== undefined);
+    return Closing.of(this.#close());
+  }
+
+  async #close() {
+    if (this.#isAborted) return;
+    while (this.#unsealed.size > 0) await this.#sealing;
+    if (this.#isOpen || this.#isAborted) throw interruption();
+    if (this.#isMisplaced && this.#inner.unsent.length > 0) {
+      this.abort();
+      throw new Error(OTHER_CHANNEL);
+    }
+    this.#hasStarted ||= this.#inner.unsent.length > 0;
+    try {
+      await this.#outcomeOf(this.#inner.close());
+    } catch (error) {
+      if (!this.#isAborted && this.#rename({ status: 'refused', code: error.code })) return await this.#close();
+      throw error;
+    }
+  }
+
+  abort() {
+    this.#inner.abort(); // first, because it may fire `unstored`
+    [this.#isAborted, this.#unsealable] = [true, 0];
+    this.#endExitCheck();
+    this.#stopTelling(({ type }) => type === 'unstored');
+  }
+
+  /**
+   * What has come and is not told yet waits for connect(): the server would not send it again.
+   *
+   * @param {(event: object) => boolean} isUrgent Selects the events about own messages that are told now.
+   */
+  #stopTelling(isUrgent) {
     this.#isOpen = false;
-    const unstored = this.#events.filter(({ type }) => type === 'unstored');
-    this.#events = this.#events.filter(({ type }) => !['status', 'live', 'unstored'].includes(type));
-    // #pass() would move the position past the messages that wait for decryption.
-    for (const { message } of unstored) this.#emit('unstored', { message: this.#ownOf(message) });
+    const urgent = this.#events.filter(isUrgent);
+    this.#events = this.#events.filter((event) => !isUrgent(event) && !['status', 'live'].includes(event.type));
+    for (const event of urgent) this.#passOwn(event);
   }
 
   async finish() {
-    this.#isOpen = true;
+    [this.#isOpen, this.#isAborted] = [true, false];
     do await this.#sealing; while (this.#unsealed.size > 0);
-    if (!this.#isOpen) throw new Error('The client was closed before everything had arrived.');
-    if (this.#isMisplaced) throw new Error(OTHER_CHANNEL);
+    if (this.#isAborted) throw interruption();
+    if (this.#isMisplaced) {
+      this.abort();
+      throw new Error(OTHER_CHANNEL);
+    }
     this.#hasStarted = true;
     try {
-      await this.#inner.finish();
-      if (this.#unsealable > 0) throw new Error(`Messages that could not be encrypted: ${this.#unsealable}.`);
+      await this.#outcomeOf(this.#inner.finish());
     } catch (error) {
       if (error.code === 4002 && this.#inner.status === 'connecting') return await this.finish(); // under the next uid
-      throw error.code === 4001 ? Object.assign(new Error(explainClose(4001).text), { code: 4001 }) : error;
+      throw error;
     } finally {
       while (this.#opening !== null) await this.#opening;
     }
+  }
+
+  /** @param {Promise<void>} leaving Of the inner client, which knows nothing of sealing, and passes on the server's words (D4.1). */
+  async #outcomeOf(leaving) {
+    let notStored = null;
+    try {
+      await leaving;
+    } catch (error) {
+      if (error.code === 4001) throw Object.assign(new Error(explainClose(4001).text), { code: 4001 });
+      if (!(error instanceof NotStoredError)) throw error;
+      notStored = error;
+    }
+    const failure = this.#sealingFailure(this.#unsealable) ?? notStored; // a NotStoredError claims that every message was delivered
+    this.#unsealable = 0;
+    if (this.#unsealed.size === 0) this.#endExitCheck();
+    if (failure !== null) throw failure;
+  }
+
+  /** @type {(count: number) => Error | null} */
+  #sealingFailure(count) {
+    return count === 0 ? null : new Error(`Messages that could not be encrypted: ${count}.`);
+  }
+
+  #endExitCheck() {
+    this.#cancelExitCheck?.();
+    this.#cancelExitCheck = null;
   }
 
   interrupt() { this.#inner.interrupt(); }
@@ -420,9 +483,11 @@ export class PrivateClient extends EventTarget {
     else if (ArrayBuffer.isView(given)) data = new Uint8Array(given.buffer, given.byteOffset, given.byteLength);
     else throw new TypeError('A message is a text, an ArrayBuffer or a view of one.');
     const size = typeof data === 'string' ? utf8(data).length : data.length;
-    const time = Math.max(0, Math.min(Math.floor(this.#now()), CLOCK_END - 1));
+    const time = Math.max(0, Math.min(Math.floor(this.#clock.date()), CLOCK_END - 1));
     const message = { data, size, state: 'pending', accepted: false, id: undefined, time };
     this.#unsealed.add(message);
+    this.#isAborted = false;
+    this.#cancelExitCheck ??= this.#clock.atExit(() => this.#sealingFailure(this.#unsealed.size + this.#unsealable));
     if (sealed !== undefined) this.#sealed.set(message, { earlier: sealed });
     this.#sealing = this.#sealing.then(() => this.#seal(message, fromBase64(sealed))).catch(() => { // no memory for it
       this.#unsealed.delete(message);
@@ -459,6 +524,8 @@ export class PrivateClient extends EventTarget {
     this.#sealed.set(message, { data: frame }); // for listeners that run during send()
     this.#unsealed.delete(message);
     this.#sealed.set(message, this.#inner.send(frame));
+    if (this.#isAborted) this.#inner.abort();
+    if (this.#unsealed.size + this.#unsealable === 0) this.#endExitCheck();
   }
 
   /** The own message for one of the inner client, with its state. */
@@ -533,7 +600,6 @@ export class PrivateClient extends EventTarget {
     const { type, opened, when, status, code, retryIn, envelope } = event;
     this.#backlog -= event.data?.length ?? 0;
     if (type !== 'message') this.#position = event.position;
-    if (type === 'accepted') this.#noteEntry(this.#ownOf(event.message).id, event.message.id);
     if (type === 'message') {
       this.#give(event);
     } else if (type === 'stub') {
@@ -550,9 +616,17 @@ export class PrivateClient extends EventTarget {
     } else if (type === 'live') {
       this.#isLive = true;
       this.#emit(type, { count: event.count });
+    } else if (event.message === undefined) {
+      this.#emit(type, {});
     } else {
-      this.#emit(type, type === 'gap' || type === 'access' ? {} : { message: this.#ownOf(event.message), moved: event.moved, envelope });
+      this.#passOwn(event);
     }
+  }
+
+  /** @param {{ type: string, message: object, moved?: string, envelope?: object }} event Unlike #pass(), this leaves the position as it is. */
+  #passOwn({ type, message, moved, envelope }) {
+    if (type === 'accepted') this.#noteEntry(this.#ownOf(message).id, message.id);
+    this.#emit(type, { message: this.#ownOf(message), moved, envelope });
   }
 
   #give({ opened, when: arrived, now, id: entry, position, envelope }) {

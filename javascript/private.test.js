@@ -88,7 +88,7 @@ function start(t, rest = '') {
   for (const type of ['message', 'join', 'gap', 'unreadable', 'live']) {
     client.addEventListener(type, (it) => world.told.push([type, it.uid, it.name, it.data?.slice(0, 5), it.when, it.missing].filter(Boolean).join(' ')));
   }
-  t.after(() => client.close());
+  t.after(() => client.abort());
   return Object.assign(world, {
     client,
     async next() {
@@ -155,12 +155,12 @@ test('a message can be cancelled before and after it is sealed', async (t) => {
   assert.deepEqual([data, number, client.cancel(kept)], ['kept', 1, false]);
 });
 
-test('what has come before close() is told after connect()', async (t) => {
+test('what has come before abort() is told after connect()', async (t) => {
   const { client, header, give, told } = start(t);
   client.connect();
   await header();
   give(await fromBob(0, 'one'));
-  client.close();
+  client.abort();
   client.connect();
   await once(client, 'message');
   assert.deepEqual(told, ['message bob one history']);
@@ -174,6 +174,7 @@ test('a uid that is taken gets a number, and no refusal shows the name or words 
   refuse(4002);
   assert.deepEqual([(await header()).uid, client.name], [`${uid}-2`, 'alice']);
   const status = once(client, 'status');
+  await new Promise(setImmediate); // as with a real connection, finish() has continued by now
   refuse(4001, 'this key is for another name: we have moved');
   const [{ reason, text }] = await status;
   assert.deepEqual([reason, text], ['this key is for another name', 'This key is for another name.']);
@@ -198,4 +199,31 @@ test('nothing joins without encryption, and no error has the secret (D2.2, D2.4)
   assert.throws(() => new Client('wss://h', { ...options, channel: 'a', secret: SECRET }), isQuiet);
   t.mock.getter(Object.getPrototypeOf(crypto), 'subtle', () => undefined);
   assert.throws(() => new PrivateClient(`wss://h/#secret=${SECRET}`, options), /WebCrypto/);
+});
+
+test('close() seals and sends first, even under the next uid', async (t) => {
+  const { client, header, give, next, refuse, told } = start(t);
+  const message = client.send('one');
+  const closed = client.close();
+  await header();
+  refuse(4002);
+  give(await fromBob(0, 'skipped'), (await header()).live);
+  assert.equal((await keys.open(await next())).data, 'one');
+  await closed;
+  assert.deepEqual([message.state, told, client.status], ['sent', [], 'idle']);
+});
+
+test('a message that arrives while close() is sealing is told after connect()', async (t) => {
+  const { client, header, give, next, told } = start(t);
+  client.connect();
+  give((await header()).live);
+  const frame = await fromBob(0, 'one');
+  client.send('mine');
+  const closed = client.close();
+  give(frame);
+  await next();
+  await closed;
+  client.connect();
+  await once(client, 'message');
+  assert.deepEqual(told, ['live', 'message bob one live']);
 });

@@ -20,6 +20,10 @@ export function world({ url = 'wss://example.org', ...options } = {}) {
       return () => timers.delete(timer);
     },
     random: () => 1,
+    atExit: (check) => {
+      w.atExit = check;
+      return () => { w.atExit = () => null; };
+    },
   };
   class WebSocket {
     sent = [];

@@ -6,11 +6,7 @@
 
 import { ALARMS_MAX, AlarmSounds } from './model/notices.js';
 
-/**
- * Release 0.2.0 used the ID alone as the tag, and its notifications may still be on the screen.
- *
- * @param {Notification} notification
- */
+/** @param {Notification} notification */
 const idOf = ({ tag }) => tag.split('\n')[0];
 
 export class Alarms {
@@ -82,7 +78,7 @@ export class Alarms {
   async #shown() {
     const all = (await (await this.#registration())?.getNotifications?.().catch(() => [])) ?? [];
     const isAlarm = (/** @type {Notification} */ { data, tag }) =>
-      data === this.#channel && tag !== data && /^[0-9a-f]{12}\.\d+(\n|$)/.test(tag);
+      data === this.#channel && tag !== data && /^[0-9a-f]{12}\.\d+\n/.test(tag);
     const timeOf = (/** @type {Notification & { timestamp?: number }} */ it) => it.timestamp ?? 0;
     return [...this.#own, ...all.filter(isAlarm)].sort((a, b) => timeOf(a) - timeOf(b));
   }

@@ -96,13 +96,6 @@ test('on a private channel, the worker believes no title and no priority (D4.6)'
   assert.deepEqual(shown('title', 'tag', 'requireInteraction'), ['Mles', 'alerts', undefined]);
 });
 
-test('the page closes an alarm that release 0.2.0 has shown', async () => {
-  const { registration, alarms, shown } = device();
-  await registration.showNotification('Smoke', { tag: idOf(1), data: 'alerts' });
-  await alarms.close((id) => id === idOf(1));
-  assert.deepEqual(shown('title'), []);
-});
-
 test('an update replaces the alarm of its own sender, and a clear is silent (N2.7)', async () => {
   const { push, shown, sounds } = device();
   const replaces = idOf(1);

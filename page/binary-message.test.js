@@ -3,32 +3,28 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import test from 'node:test';
 
-import { extensionOf, guessText } from './binary-message.js';
+import { extensionOf, readableText } from './binary-message.js';
 
 const latin1 = (text) => Buffer.from(text, 'latin1');
 
-test('UTF-16 is read in both byte orders, with and without a byte order mark', () => {
+test('UTF-16 is read in both byte orders, if it has a byte order mark', () => {
   for (const text of ['ok', 'Backup failed', 'Tür offen – 5 €, Lager 2', 'Дверь открыта']) {
-    for (const mark of ['\ufeff', '']) {
-      const little = Buffer.from(`${mark}${text}\r\n`, 'utf16le');
-      assert.equal(guessText(little), text);
-      assert.equal(guessText(Buffer.from(little).swap16()), text);
-    }
+    const little = Buffer.from(`\ufeff${text}\r\n`, 'utf16le');
+    assert.equal(readableText(little), text);
+    assert.equal(readableText(Buffer.from(little).swap16()), text);
   }
-  assert.equal(guessText(Buffer.from('\ufeff门开了', 'utf16le')), '门开了');
+  assert.equal(readableText(Buffer.from('\ufeff门开了', 'utf16le')), '门开了');
 });
 
-test('Windows-1252 and UTF-8 that was cut are read', () => {
+test('a few invalid bytes leave a text readable', () => {
   const cut = Buffer.from('äöü größer als €').subarray(1, -1);
   for (const [bytes, text] of [
-    [latin1('T\xfcr offen'), 'Tür offen'],
-    [latin1('caf\xe9'), 'café'],
-    [latin1('T\x81r offen'), 'T\ufffdr offen'], // CP850
+    [latin1('T\xfcr offen'), 'T\ufffdr offen'],
     [cut, '\ufffdöü größer als \ufffd'],
     [Buffer.from('Дверь открыта').subarray(1), '\ufffdверь открыта'],
     [Buffer.from('{"a":1}\0'), '{"a":1}'],
   ]) {
-    assert.equal(guessText(bytes), text);
+    assert.equal(readableText(bytes), text);
   }
 });
 
@@ -38,7 +34,7 @@ test('other data is no text', () => {
   );
   const others = ['', '\x01\x02', '\0\0\0\0', '\x01\0\x02\0', '%PDF-1.4\n1 0 obj'].map(latin1);
   for (const bytes of [...random, ...others, Buffer.alloc(2 ** 20 + 1, 'a')]) {
-    assert.equal(guessText(bytes), null);
+    assert.equal(readableText(bytes), null);
   }
 });
 

@@ -62,7 +62,8 @@ export class Channel {
   /** `keys`: returns the Keys of a private channel. */
   constructor(name, keys = undefined) {
     this.name = name;
-    this.model = new ChatModel({ keys, fetch: fetchWithKey, post: postWithKey, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
+    const isTooLarge = (bytes) => server.messages > 0 && server.bytes > 0 && bytes > server.bytes; // 0 turns the history off
+    this.model = new ChatModel({ keys, fetch: fetchWithKey, post: postWithKey, isTooLarge, isFull: ({ start }) => start !== undefined && missingText(start, server) !== '' }, {
       changed: () => emitSoon(this),
       copyFailed: () => toast(t('copyFailed')),
       active: (who, did, at) => this.people.note(who, did, at),
@@ -276,7 +277,7 @@ export class Channel {
   /** Closes the connection. What is not sent waits for connect(). */
   disconnect() {
     this.#lock?.release();
-    this.client?.close();
+    this.client?.abort();
     this.model.release();
   }
 
@@ -452,7 +453,7 @@ export class Channel {
   /** Another window has the channel. */
   #yield() {
     if (this.client.status === 'joined') this.client.interrupt(); // it notes what may not have arrived
-    this.client.close();
+    this.client.abort();
     this.model.release();
     this.#setState({ status: 'elsewhere', text: t('elsewhere') });
   }

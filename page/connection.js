@@ -38,8 +38,8 @@ export class Connection extends Client {
     super.connect();
   }
 
-  close() {
-    super.close();
+  abort() {
+    super.abort();
     postponed?.delete(this);
     for (const { waiting } of trials.values()) waiting.delete(this);
     queueMicrotask(() => this.#endTrial());

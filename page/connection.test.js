@@ -24,6 +24,6 @@ test('a channel that changes its key during a trial lets the others connect', as
   sockets.at(-1).onclose({ code: 4002, reason: '', wasClean: true });
   await new Promise(setImmediate);
   const { status } = other;
-  for (const connection of [leader, other]) connection.close();
+  for (const connection of [leader, other]) connection.abort();
   assert.equal(status, 'connecting');
 });

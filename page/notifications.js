@@ -202,7 +202,7 @@ function joinWithoutPush(url, member, endpoint) {
   client.addEventListener('status', (event) => {
     if (event.status === 'connecting') return;
     if (['joined', 'refused'].includes(event.status)) push.noteUntold(member.channel);
-    client.close();
+    client.abort();
     if (event.status !== 'joined') tellThroughAnotherChannel();
   });
   client.connect();

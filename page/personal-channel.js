@@ -118,6 +118,6 @@ export class PersonalChannel {
 
   close() {
     clearTimeout(this.#timer);
-    this.#client.close();
+    this.#client.abort();
   }
 }

@@ -1,8 +1,9 @@
 //! The configuration file.
 
 use arbitrary::{Arbitrary, Unstructured};
-use mles_common::io::text::{decode, lossy};
-use mles_server::config::Config;
+use mles_common::io::migration::convert;
+use mles_common::io::text::decode;
+use mles_server::config::Settings;
 
 use crate::memory_file;
 use crate::node::{List, one_of};
@@ -147,13 +148,14 @@ impl Run {
             .0
             .iter()
             .filter(|line| matches!(line, Line::Secret(_)));
-        if lossy(&decode(&text)).matches(SECRET).count() > secrets.count() {
+        let decoded = convert(&text).unwrap_or_else(|| decode(&text).into_owned());
+        if decoded.matches(SECRET).count() > secrets.count() {
             return;
         }
         let (_file, path) = memory_file::create(&text);
         let load = || {
             let words = ["mles", "--config", &path].map(Into::into).into_iter();
-            Config::load(words, &|_| None, &|_| Vec::new())
+            Settings::load(words, &|_| None, &|_| Vec::new())
         };
         let loaded = load();
         assert_eq!(loaded, load(), "the same file has the same settings");
@@ -164,7 +166,7 @@ impl Run {
         assert!(!exit.stderr.contains(SECRET), "A3.2: {}", exit.stderr);
         assert!(exit.stderr.ends_with('\n'), "{:?}", exit.stderr);
         // Editors have more ends of lines than LF.
-        let count = lossy(&decode(&text)).split('\n').count();
+        let count = decoded.split('\n').count();
         for line in exit.stderr.lines() {
             let mistake = line.strip_prefix("error: ");
             let mistake = mistake.unwrap_or_else(|| panic!("{line:?}: {}", exit.stderr));

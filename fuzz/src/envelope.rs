@@ -45,7 +45,9 @@ fn fields_of(parsed: &Enveloped) -> Value {
         } => {
             return json!({"accepted": accepted, "gap": gap, "rights": rights.to_string()});
         }
-        Enveloped::Receipt { envelope, accepted } => (envelope, Some(accepted)),
+        Enveloped::Receipt {
+            envelope, accepted, ..
+        } => (envelope, Some(accepted)),
         Enveloped::Entry { envelope, .. } => (envelope, None),
     };
     let mut fields =

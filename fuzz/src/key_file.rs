@@ -1,18 +1,19 @@
 //! The key file of `--keys`.
 
-use mles_common::io::text::{decode, lossy};
+use mles_common::io::migration::convert;
+use mles_common::io::text::decode;
 use mles_server::keys::{KeyList, Line};
 
 /// A file is rejected with printable errors that reveal no key, or each of its rules survives being written and read again.
 pub fn check(file: &[u8]) {
-    let text = decode(file);
-    match KeyList::parse(&text, None) {
+    let text = convert(file).unwrap_or_else(|| decode(file).into_owned());
+    match KeyList::parse(file, None) {
         Ok(list) => check_rules(&text, &list),
-        Err(errors) => check_errors(&String::from_utf8_lossy(&text), &errors),
+        Err(errors) => check_errors(&text, &errors),
     }
 }
 
-fn check_rules(text: &[u8], list: &KeyList) {
+fn check_rules(text: &str, list: &KeyList) {
     assert_eq!(
         list.rules().iter().len(),
         list.lines.len(),
@@ -23,8 +24,7 @@ fn check_rules(text: &[u8], list: &KeyList) {
         assert!(!written.contains('\n'), "a rule is one line: {written:?}");
         assert_eq!(Line::parse(&written), Ok(Some(line.clone())), "{written:?}");
     }
-    // A carriage return ends a line only in a file without line feeds, so convert the line ends first.
-    let commented = format!("# A comment\n{}", lossy(text));
+    let commented = format!("# A comment\n{text}");
     let commented = KeyList::parse(commented.as_bytes(), None);
     let moved = list
         .lines

@@ -248,7 +248,10 @@ impl Step {
                     frame,
                 };
                 let channel = channel.into();
-                runtime.handle(Event::Restored { channel, entry });
+                runtime.handle(Input::Restore {
+                    channel,
+                    record: entry.into(),
+                });
             }
             Self::Restore(_) => {}
             Self::Shutdown => runtime.handle(Event::Shutdown),

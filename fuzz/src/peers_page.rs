@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_common::io::address::Address;
-use mles_server::config::{Config, PEERS_MAX, Peering};
+use mles_server::config::{PEERS_MAX, Peering, Settings};
 use mles_server::peers::fetch;
 use mles_server::peers::list::{MAX_LIST, PeerList, PeerSource};
 
@@ -70,8 +70,8 @@ fn host_port(port: u8) -> u16 {
 static PEERING: LazyLock<Peering> = LazyLock::new(|| {
     let line = "mles --port 0 --open-peering --peers-url https://lists.example/peers";
     let words = line.split(' ').map(Into::into);
-    let config = Config::load(words, &|_| None, &|_| Vec::new());
-    config.expect("a configuration").peering
+    let settings = Settings::load(words, &|_| None, &|_| Vec::new());
+    settings.expect("a configuration").config.peering
 });
 
 impl Run {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mles_common::tls::pem;
+use mles_common::tls::pem::Pem;
 use mles_sansio::client::Position;
 use mles_sansio::history::Deletion;
 use mles_server::internal::fuzz;
@@ -34,17 +34,12 @@ fn subscriptions(content: &[u8]) -> bool {
     fuzz::subscriptions(path.as_ref())
 }
 
-/// An error names a line that exists.
+/// The advice for a file can be printed.
 fn certificates(content: &[u8]) -> bool {
-    let text = pem::of_der(content.to_vec());
-    let found = pem::blocks(&text).and_then(|blocks| {
-        assert!(!pem::no_certificate(&text, &blocks).contains(char::is_control));
-        Ok(pem::private_key(&blocks)?.is_some() | !pem::certificates(&blocks)?.is_empty())
-    });
-    if let Err(pem::Damaged(line)) = found {
-        assert!((1..=text.split(|byte| *byte == b'\n').count()).contains(&line));
-    }
-    found == Ok(true)
+    let pem = Pem::new(content);
+    assert!(!pem.advice("CERTIFICATE").contains(char::is_control));
+    let has_key = pem.private_key().is_ok_and(|key| key.is_some());
+    has_key | pem.certificates().is_ok_and(|found| !found.is_empty())
 }
 
 /// A database, followed by its write-ahead log if it has one.

@@ -42,7 +42,7 @@ fn breach_reading_a_newcomer() {
 
 #[test]
 #[cfg(debug_assertions)]
-#[should_panic(expected = "actions of the last event were not taken")]
+#[should_panic(expected = "outputs of the last step were not taken")]
 fn breach_untaken_actions() {
     let mut world = World::new(Config::default());
     world.open(1);

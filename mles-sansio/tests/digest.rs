@@ -72,7 +72,9 @@ fn digests_differ_between_states() {
 
     // Ids and sequence numbers of deleted channels are not reused.
     let gone = restored("room", "alice", 1, 1);
-    differ("history", &[], &[gone], &[]);
+    let mut with_history = world();
+    with_history.step(gone);
+    assert_ne!(with_history.digest(), world().digest(), "history");
     let mut forgotten = World::with(|config| config.history_limit = 0);
     let fresh = forgotten.digest();
     forgotten.join(1, "alice", "room");

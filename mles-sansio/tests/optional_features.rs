@@ -386,12 +386,4 @@ fn a_refusal_without_rules_keeps_its_reason_and_its_notice() {
         panic!("{outputs:?}");
     };
     assert_eq!(why.reason(), Denial::NoList.reason());
-
-    world.step(open(2));
-    let mut actions = world.node.handle(world.now, common::text(2, header));
-    assert_eq!(
-        Vec::from_iter(actions.take_decisions().map(|decision| decision.denial)),
-        [Some(Denial::NoList)]
-    );
-    assert_eq!(actions.count(), 2);
 }

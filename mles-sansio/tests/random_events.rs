@@ -358,7 +358,10 @@ impl<'a> Life<'a> {
             frame,
         };
         let channel = channel.into();
-        self.handle(Event::Restored { channel, entry });
+        self.handle(Input::Restore {
+            channel,
+            record: entry.into(),
+        });
     }
 
     /// A frame on a connection, if it is read.

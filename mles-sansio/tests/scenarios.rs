@@ -140,7 +140,13 @@ impl World {
                     frame: Frame::text(text.to_owned()),
                 };
                 let channel = channel.into();
-                tell(self.event(Event::Restored { channel, entry }), trace);
+                tell(
+                    self.step(mles_sansio::Input::Restore {
+                        channel,
+                        record: entry.into(),
+                    }),
+                    trace,
+                );
             }
             "timers" => {
                 let _ = match self.waits() {

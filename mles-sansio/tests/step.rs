@@ -1,15 +1,12 @@
-//! Refusals by the access rules, as `Node::step` and the released methods report them.
+//! Refusals by the access rules, as `Node::step` reports them.
 
 use std::sync::Arc;
 
 use mles_sansio::access::{Denial, Rights, Rules};
-use mles_sansio::publish::Rejection;
-use mles_sansio::{
-    Action, CloseReason, Closing, Config, ConnId, Event, Frame, Input, Notice, Output, Violation,
-};
+use mles_sansio::{CloseReason, Config, ConnId, Event, Input, Notice, Output};
 
 use crate::common::{World, frame, text};
-use crate::recording::inputs::{caller, header, rule};
+use crate::recording::inputs::{header, rule};
 
 /// A node on which the key `red` may read `room`, and `blue` may write there. Connection 1 is open.
 fn world() -> World {
@@ -63,40 +60,4 @@ fn a_read_only_key_gets_its_own_reason() {
     let mut outputs = world.step(text(1, "hello"));
     outputs.retain(|it| !matches!(it, Output::Discard { .. }));
     assert_denied(&outputs, Denial::ReadOnly, "this key may only read");
-}
-
-#[test]
-fn handle_reports_a_refusal_as_a_violation_and_a_decision() {
-    for (key, violation, denial) in [
-        ("red", Violation::AuthMismatch, Denial::OtherChannel),
-        ("", Violation::AuthMissing, Denial::NoKey),
-    ] {
-        let World { mut node, now } = world();
-        let mut actions = node.handle(now, join("hall", key));
-        let decisions = Vec::from_iter(actions.take_decisions());
-        let conn = ConnId(1);
-        let why = Closing::Violation(violation);
-        let notice = Action::Notice(Notice::Violated { conn, violation });
-        assert_eq!(
-            Vec::from_iter(actions),
-            [notice, Action::Close { conn, why }]
-        );
-        assert!(matches!(&decisions[..], [it] if it.denial == Some(denial)));
-    }
-}
-
-#[test]
-fn publish_returns_the_answer_beside_the_actions() {
-    let World { mut node, now } = world();
-    let hello = Frame::text("hello");
-    let (result, actions) = node.publish(now, &caller("room", "blue", None), hello.clone());
-    let (id, actions) = (result.unwrap().id, Vec::from_iter(actions));
-    let [Action::StoreHistory { entry, .. }] = &actions[..] else {
-        panic!("{actions:?}");
-    };
-    assert_eq!((entry.id(), &entry.frame), (id, &hello));
-
-    let (result, actions) = node.publish(now, &caller("room", "red", None), hello);
-    assert_eq!(actions.count(), 0);
-    assert!(matches!(result, Err(Rejection::Denied(it)) if it.denial == Denial::ReadOnly));
 }

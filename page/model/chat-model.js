@@ -18,6 +18,7 @@ import { Viewport } from './viewport.js';
  *
  * @typedef {object} Options
  * @property {(entry: Entry) => boolean} isFull Whether a history that starts there was full.
+ * @property {(bytes: number) => boolean} isTooLarge Whether a history has no room for such a message.
  * @property {import('./archive.js').GetKeys} [keys] For a private channel.
  * @property {typeof fetch} fetch
  * @property {import('./upload.js').Post} post
@@ -175,7 +176,7 @@ export class ChatModel {
         key: client.key,
       };
     };
-    const uploadRoute = { address, fetch, post, keys };
+    const uploadRoute = { address, fetch, post, keys, isTooLarge: this.#options.isTooLarge };
     const { replayLimit } = this.clientOptions(client.url, channel);
     const isPrivate = keys !== undefined;
     const parts = { conversation, history, outbox, isPrivate, replayLimit, openArchive, isFull };

@@ -3,7 +3,7 @@
 // Interprets the payload of an entry, as spec/chat.md describes.
 
 import { escapeText, findMentions, readAlert, readCaptioned } from '../alerts.js';
-import { guessText } from '../binary-message.js';
+import { readableText } from '../binary-message.js';
 import { imageType, isSender, readFile, readImage, readReference, readText } from '../chat.js';
 import { bridgeOf } from '../names.js';
 import { updateOf } from './sequence.js';
@@ -17,7 +17,7 @@ import { updateOf } from './sequence.js';
  * @property {string} [text] Without the reference, the title and the markers.
  * @property {string} [wholeText] With the reference.
  * @property {string} [quote] The quotation in a reply.
- * @property {Uint8Array} [bytes] The file, or the original of a text whose encoding was guessed.
+ * @property {Uint8Array} [bytes] The file, or the original of a text that is shown.
  * @property {string} [mediaType] Of an image.
  * @property {string} [fileName]
  * @property {import('../alerts.js').Alert} [alert] Of a text with a title or markers, or a caption.
@@ -87,11 +87,11 @@ function read({ data, uid, caption }, names) {
   }
   const { name, text } = isFalseBridge ? { name: sender, text: data } : readText(data, names, uid);
   const reference = isSender(uid) ? readReference(text) : null;
-  // UTF-16 that contains only ASCII letters is also valid UTF-8, so it arrives as a text.
+  // A final zero byte is valid UTF-8, so such a message arrives as a text.
   if (reference === null && text.includes('\0')) {
     const bytes = new TextEncoder().encode(text);
-    const guessed = guessText(bytes);
-    if (guessed !== null) return { type: 'text', name, text: guessed, bytes };
+    const readable = readableText(bytes);
+    if (readable !== null) return { type: 'text', name, text: readable, bytes };
   }
   const update = reference?.kind === 'correction' ? updateOf(readAlert(text)) : undefined;
   const parts =
@@ -137,7 +137,7 @@ function readBinary(data, uid) {
   if (image !== null) {
     return { type: 'image', name: image.name, bytes: image.file, mediaType: image.type };
   }
-  const text = guessText(data);
+  const text = readableText(data);
   if (text === null) return { type: 'binary', name: null, bytes: data };
   return { type: 'text', name: null, text, bytes: data };
 }

@@ -22,9 +22,9 @@ async function until(condition) {
 }
 
 /** A page whose clip is on its way. */
-async function uploading(t, options = {}) {
+async function uploading(t, options = {}, settings = {}) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const server = new FakeServer();
+  const server = Object.assign(new FakeServer(), settings);
   const page = await Page.open(server, { copy: new FakeCopy(), ...options });
   const { outbox } = page.model;
   const item = outbox.add('alice', CLIP);
@@ -47,6 +47,37 @@ test('a text overtakes an upload, and the sender does not download its own file'
   assert.deepEqual([page.texts, outbox.items], [['now', 'clip.mp4'], []]);
   const { data, unstored } = page.model.conversation.timeline.last;
   assert.deepEqual([data === CLIP, unstored], [true, 'message']);
+});
+
+for (const [historyBytes, note] of [
+  [2 ** 20, 'message'],
+  [2 ** 23, undefined],
+]) {
+  test(`without an archive, an upload has the note ${note} in a history of ${historyBytes} bytes`, async (t) => {
+    const { page, post } = await uploading(t, {}, { limit: 200, historyBytes });
+    post.accept();
+    post.respond(202);
+    await settle();
+    assert.deepEqual(
+      [page.texts, page.model.conversation.timeline.last.unstored],
+      [['clip.mp4'], note],
+    );
+  });
+}
+
+test('an unstored upload keeps its row even if its entry never arrives', async (t) => {
+  const { server, page, post, pass } = await uploading(t);
+  server.sockets.clear();
+  post.accept();
+  post.respond(202);
+  await pass(15_000);
+  assert.deepEqual(
+    [page.texts, page.model.conversation.timeline.last.unstored],
+    [['clip.mp4'], 'message'],
+  );
+  await page.connect();
+  await settle();
+  assert.deepEqual(page.texts, ['clip.mp4']);
 });
 
 test('an upload starts again only when it makes no progress', async (t) => {

@@ -63,11 +63,11 @@ test('two windows do not both send a message', async () => {
   const first = await Page.open(server, { copy });
   first.client.interrupt();
   await first.say('one');
-  first.client.close();
+  first.client.abort();
   first.model.release();
   await first.say('two');
   const second = await Page.open(server, { copy });
-  second.client.close();
+  second.client.abort();
   second.model.release();
   await first.connect();
   assert.deepEqual(

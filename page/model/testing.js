@@ -271,7 +271,13 @@ export class Page {
     Object.assign(this, { server, copy, secret });
     const isFull = ({ start }) => start !== undefined && start.messages >= server.limit;
     this.model = new ChatModel(
-      { isFull, fetch: server.fetch, post: server.post, keys: secret && (() => Keys.of(secret)) },
+      {
+        isFull,
+        isTooLarge: (bytes) => bytes > server.historyBytes,
+        fetch: server.fetch,
+        post: server.post,
+        keys: secret && (() => Keys.of(secret)),
+      },
       {
         ...{ changed() {}, active() {}, amended() {}, settled() {} },
         uploaded: (despiteCancel) => (this.wasTooLate ||= despiteCancel),
@@ -301,7 +307,7 @@ export class Page {
     }
     await model.prepare();
     if (model.needsClient) {
-      const [url, clock] = ['wss://example.org', { after: () => () => {} }];
+      const [url, clock] = ['wss://example.org', { after: () => () => {}, atExit: () => () => {} }];
       const options = { name: 'alice', WebSocket, clock, ...model.clientOptions(url, 'c') };
       this.client = this.secret
         ? new PrivateClient(`${url}#secret=${this.secret}`, options)
@@ -316,7 +322,7 @@ export class Page {
   /** Drops the page, and opens the next one after something has happened. */
   async reopen(meanwhile = () => {}) {
     await settle();
-    this.client?.close();
+    this.client?.abort();
     this.model.outbox.uploads.stop();
     const record = { readMark: this.model.conversation.reading.mark };
     if (this.copy === null) record.outbox = this.model.outbox.storedTexts;

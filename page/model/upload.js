@@ -21,6 +21,7 @@ import { privateIdOf } from './entry.js';
  * @property {() => { url: string, key: string } | null} address Null if HTTP cannot reach the channel.
  * @property {typeof fetch} fetch
  * @property {Post} post
+ * @property {(bytes: number) => boolean} isTooLarge
  * @property {import('./archive.js').GetKeys} [keys]
  *
  * @typedef {'accepted' | 'unstored' | 'cancelled' | 'blocked' | 'unknown'} Result After `blocked`,

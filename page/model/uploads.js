@@ -135,7 +135,11 @@ export class Uploads {
     if (entry && id && id !== serverIdOf(entry)) {
       this.#conversation.rename(entry, item.ticket?.id ?? id, { id, ts: entry.ts });
     }
-    if (result !== 'accepted' && this.#conversation.isArchived) this.#unstored.add(item);
+    // Without an archive, every upload gets status 202.
+    const isUnstored = this.#conversation.isArchived
+      ? result !== 'accepted'
+      : this.#route?.isTooLarge(item.data.length);
+    if (isUnstored) this.#unstored.add(item);
     else this.#unstored.delete(item);
     if (this.verify(item) || !this.#owner.items().includes(item)) return;
     if (result === 'accepted' || result === 'unstored') {
@@ -156,10 +160,11 @@ export class Uploads {
     }
   }
 
-  /** @param {Item} item An archive shows its entry later. A short history may never do so. */
+  /** @param {Item} item Only an archive that has stored the file is certain to show it later. */
   #stopWaiting(item) {
     const local = Object.assign(newEntry({ time: item.time }), { sent: item.ticket?.sent });
-    this.#arrive(item, this.#entryOf(item) ?? (this.#conversation.isArchived ? undefined : local));
+    const isStored = this.#conversation.isArchived && !this.#unstored.has(item);
+    this.#arrive(item, this.#entryOf(item) ?? (isStored ? undefined : local));
   }
 
   /**

@@ -73,10 +73,13 @@ class Process:
         raise AssertionError(f"no line matches {pattern!r}:\n" + "\n".join(self.output[-30:]))
 
     def output_of_success(self) -> list[str]:
-        """Waits until the program has ended with status 0."""
+        return self.output_of_status(0)
+
+    def output_of_status(self, expected: int) -> list[str]:
+        """Waits until the program has ended with this status."""
         status = self._process.wait(PATIENCE)
         self._reader.join(PATIENCE)
-        assert status == 0, f"status {status}:\n" + "\n".join(self.output)
+        assert status == expected, f"status {status}:\n" + "\n".join(self.output)
         return self.output
 
     def stop(self, how: signal.Signals = signal.SIGTERM) -> None:

@@ -31,15 +31,15 @@ class Programs(WithServer):
                 self.assertEqual(Process(self, [*command, program, link], env).output_of_success(), [])
                 self.assertEqual(server.payloads(program), payloads)
 
-    def test_a_program_without_close_waits_for_storage_or_warns(self) -> None:
+    def test_a_program_without_close_waits_for_storage_or_fails(self) -> None:
         server = Server(self, "--keep", "1d")
         env = clean_environment() | {"SSL_CERT_FILE": str(server.certificate)}
 
-        def run(program: str) -> list[str]:
+        def run(program: str, status: int = 0) -> list[str]:
             command = [sys.executable, str(Path(__file__).with_name("programs.py")), program]
-            return Process(self, [*command, f"{server.url}/#channel={program}"], env).output_of_success()
+            return Process(self, [*command, f"{server.url}/#channel={program}"], env).output_of_status(status)
 
-        self.assertIn("3 messages were delivered, but may not be stored", "".join(run("never_reported")))
+        self.assertIn("3 messages were delivered, but may not be stored", "".join(run("never_reported", 120)))
         self.assertEqual(run("never_closed"), [])
         server.kill()
         server.start()

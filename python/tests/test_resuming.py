@@ -12,7 +12,7 @@ from servers import PATIENCE, ROOT, Network, Process, Server, clean_environment
 from test_client import KEY, SECRET, WithServer, take
 from test_protocol import URL, Script
 
-RELEASED = ROOT / "tests/released/libraries/66c5ef0b"
+STORED = ROOT / "tests/stored/libraries/66c5ef0b"
 
 
 class Positions(WithServer):
@@ -81,7 +81,7 @@ class Positions(WithServer):
             cursor = feed.cursor
 
     def test_the_format_is_that_of_javascript(self) -> None:
-        text, cursor = (RELEASED / "position.json").read_text(), (RELEASED / "cursor").read_text()
+        text, cursor = (STORED / "position.json").read_text(), (STORED / "cursor").read_text()
         script = Script(channel_options(URL, channel="c", position=text))
         self.assertLessEqual(json.loads(text).items(), script.open(accepted=0, start=1).items())
         self.assertEqual(json.loads(script.protocol.position or ""), json.loads(text))
@@ -89,7 +89,7 @@ class Positions(WithServer):
 
     def test_a_position_of_19bd7851_drops_the_copy_of_a_known_message(self) -> None:
         for name in "position.json", "position-python.json":
-            text = (RELEASED.with_name("19bd7851") / name).read_text()
+            text = (STORED.with_name("19bd7851") / name).read_text()
             stored = json.loads(text)
             script = Script(channel_options(URL, channel="family", position=text))
             self.assertEqual(script.open(accepted=0)["since"], stored["since"])
@@ -98,7 +98,7 @@ class Positions(WithServer):
             self.assertIsNotNone(script.entry(2, stored["start"], sent=f"{sender}.2"))
 
     def test_a_server_without_entries_ignores_the_position(self) -> None:
-        text = (RELEASED / "position.json").read_text()
+        text = (STORED / "position.json").read_text()
         for live, ages in (False, [mles.HISTORY]), (True, []):
             protocol = Script(channel_options(URL, channel="c", position=text, live=live)).protocol
             protocol.opened(has_entries=False, has_live=True)
@@ -106,7 +106,7 @@ class Positions(WithServer):
             self.assertEqual([message.age] if message else [], ages)
 
     def test_a_damaged_or_foreign_position_is_rejected(self) -> None:
-        text = (RELEASED / "position.json").read_text()
+        text = (STORED / "position.json").read_text()
         for damaged in "", "[]", "{}", text[:-1], text.replace(".7", ""), text.replace(":17", ":-17"):
             self.assertRaisesRegex(ValueError, "damaged", Script, channel_options(URL, channel="c", position=damaged))
         self.assertRaisesRegex(ValueError, "another channel", Script, channel_options(URL, channel="d", position=text))

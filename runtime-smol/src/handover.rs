@@ -13,7 +13,7 @@ use mles_connection::batch::{EVENT_COST, READ_BUDGET};
 use mles_sansio::{Event, Output};
 
 /// The queues between two threads. `A` is a new connection.
-pub struct Handover<A>(Mutex<Shared<A>>);
+pub(crate) struct Handover<A>(Mutex<Shared<A>>);
 
 struct Shared<A> {
     /// The batch for the node.
@@ -124,16 +124,9 @@ impl<A> Handover<A> {
     }
 
     /// Passes a new connection to the thread.
-    pub fn put_arrival(&self, arrival: A) {
+    pub(crate) fn put_arrival(&self, arrival: A) {
         let mut shared = lock(&self.0);
         shared.input.arrivals.push(arrival);
-        shared.thread.wake_by_ref();
-    }
-
-    /// Tells the thread to drop a pending connection.
-    pub fn put_evicted(&self, id: u64) {
-        let mut shared = lock(&self.0);
-        shared.input.evicted.push(id);
         shared.thread.wake_by_ref();
     }
 

@@ -14,13 +14,13 @@ use mles_server::{Arrival, Driver, Inbox};
 
 use crate::handover::{Handover, ThreadInput};
 use crate::route::Routes;
-use crate::tasks::{TaskSocket, Tasks};
+use crate::tasks::Tasks;
 use crate::timers::Alarm;
 
 /// Runs until the node is shut down and the last connection is closed. `handovers` lead to the I/O threads from number
 /// 1 on. `open` starts the session of a connection that comes through the inbox.
-pub(crate) async fn run_node<S: TaskSocket, A>(
-    io: &Tasks<S>,
+pub(crate) async fn run_node<A>(
+    io: &Tasks,
     handovers: &[Arc<Handover<A>>],
     driver: &mut Driver<'_>,
     inbox: &Inbox,
@@ -98,16 +98,16 @@ pub(crate) async fn run_node<S: TaskSocket, A>(
 }
 
 /// All I/O threads.
-struct Threads<'a, S, A> {
-    io: &'a Tasks<S>,
+struct Threads<'a, A> {
+    io: &'a Tasks,
     handovers: &'a [Arc<Handover<A>>],
     routes: Routes,
     /// For each other thread: its outputs of this iteration, and whether a batch of its events was handled.
     out: Vec<(Vec<Output>, bool)>,
 }
 
-impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
-    fn new(io: &'a Tasks<S>, handovers: &'a [Arc<Handover<A>>]) -> Self {
+impl<'a, A> Threads<'a, A> {
+    fn new(io: &'a Tasks, handovers: &'a [Arc<Handover<A>>]) -> Self {
         Self {
             io,
             handovers,
@@ -133,7 +133,6 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
 
     /// Executes an output, or queues it for the thread that has its sessions.
     fn execute(&mut self, output: Output) {
-        // Borrowed for each output: a side effect may report an event.
         let own = |output| self.io.connections().execute_output(output);
         if self.handovers.is_empty() {
             return own(output);
@@ -153,8 +152,8 @@ impl<'a, S: TaskSocket, A> Threads<'a, S, A> {
 }
 
 /// Runs an I/O thread without the node. `spawn_connection` and `evict` handle pending connections.
-pub(crate) async fn run_io_thread<S: TaskSocket, A>(
-    io: &Tasks<S>,
+pub(crate) async fn run_io_thread<A>(
+    io: &Tasks,
     node: &Handover<A>,
     mut spawn_connection: impl FnMut(A),
     mut evict: impl FnMut(u64),

@@ -6,5 +6,5 @@ use crate::server;
 
 /// Runs `mles` with the arguments of the process.
 pub fn main() -> ExitCode {
-    mles_commands::main_with_settings(server::run)
+    mles_commands::main(server::run)
 }

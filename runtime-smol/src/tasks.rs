@@ -7,60 +7,37 @@ use std::task::{Context, Poll, Waker};
 use mles_connection::connections::{Connections, Opened};
 use mles_connection::outbound::SessionLimits;
 use mles_connection::pending::{AcceptConfig, Pending, Policy, Progress};
-use mles_connection::socket::TcpSocket;
-use mles_connection::transport::{Socket, Transport};
-use mles_sansio::{ConnId, Event};
+use mles_connection::transport::Transport;
+use mles_sansio::ConnId;
 
 use crate::host::OnDrop;
+use crate::reactor::Socket;
 use crate::timers::Alarm;
 
-/// A socket that wakes the task of its connection when it is ready.
-pub(crate) trait TaskSocket: Socket {
-    fn set_waker(&mut self, waker: &Waker);
-    fn wake(&self);
-}
-
-impl<G> TaskSocket for TcpSocket<G> {
-    fn set_waker(&mut self, waker: &Waker) {
-        self.readiness().set_waker(waker);
-    }
-
-    fn wake(&self) {
-        self.readiness().wake();
-    }
-}
-
 /// The sessions of one thread.
-pub(crate) struct Tasks<S> {
-    connections: RefCell<Connections<S>>,
-    /// What a stream has reported while it was used: its session is borrowed then.
-    reported: RefCell<Vec<Event>>,
+pub(crate) struct Tasks {
+    connections: RefCell<Connections<Socket>>,
     /// Wakes the main loop.
     loop_waker: RefCell<Waker>,
     /// A buffer.
     queue: RefCell<Vec<ConnId>>,
 }
 
-impl<S: TaskSocket> Tasks<S> {
+impl Tasks {
     pub(crate) fn new(thread: u8, limits: impl Into<SessionLimits>) -> Self {
         Self {
             connections: RefCell::new(Connections::new(thread, limits)),
-            reported: RefCell::default(),
             loop_waker: RefCell::new(Waker::noop().clone()),
             queue: RefCell::default(),
         }
     }
 
-    pub(crate) fn connections(&self) -> RefMut<'_, Connections<S>> {
-        let mut connections = self.connections.borrow_mut();
-        for event in self.reported.take() {
-            connections.report(event);
-        }
-        connections
+    pub(crate) fn connections(&self) -> RefMut<'_, Connections<Socket>> {
+        self.connections.borrow_mut()
     }
 
     /// Starts a session, which the caller has to [run](Self::run_session).
-    pub(crate) fn open(&self, opened: Opened, transport: Transport<S>) -> ConnId {
+    pub(crate) fn open(&self, opened: Opened, transport: Transport<Socket>) -> ConnId {
         let conn = self.connections().open(opened, |_| Ok(transport));
         self.wake_loop();
         conn
@@ -78,7 +55,7 @@ impl<S: TaskSocket> Tasks<S> {
     fn poll(&self, conn: ConnId, cx: &Context<'_>) -> Poll<()> {
         let mut connections = self.connections();
         if let Some(socket) = connections.socket(conn) {
-            socket.set_waker(cx.waker());
+            socket.readiness().set_waker(cx.waker());
         }
         let goes_on = connections.run(conn);
         if connections.has_work() {
@@ -88,15 +65,6 @@ impl<S: TaskSocket> Tasks<S> {
             true => Poll::Pending,
             false => Poll::Ready(()),
         }
-    }
-
-    /// Reports an event in the next iteration.
-    pub(crate) fn report(&self, event: Event) {
-        match self.connections.try_borrow_mut() {
-            Ok(mut connections) => connections.report(event),
-            Err(_) => self.reported.borrow_mut().push(event),
-        }
-        self.wake_loop();
     }
 
     fn wake_loop(&self) {
@@ -114,26 +82,23 @@ impl<S: TaskSocket> Tasks<S> {
         connections.take_queue(&mut queue);
         for conn in queue.drain(..) {
             if let Some(socket) = connections.socket(conn) {
-                socket.wake();
+                socket.readiness().wake();
             }
         }
     }
 }
 
-/// Waits until a connection is a session, belongs to the web server, or is closed. `acknowledge` is called after each step.
-pub(crate) async fn handshake<S: TaskSocket>(
-    pending: &mut Pending<S>,
+/// Waits until a connection is a session, belongs to the web server, or is closed.
+pub(crate) async fn handshake(
+    pending: &mut Pending<Socket>,
     config: &AcceptConfig,
     policy: &impl Policy,
-    acknowledge: impl Fn(&mut S),
 ) -> Progress {
     let mut alarm = Alarm::default();
     poll_fn(|cx| {
-        pending.socket().set_waker(cx.waker());
+        pending.socket().readiness().set_waker(cx.waker());
         loop {
-            let progress = pending.ready(config, policy);
-            acknowledge(pending.socket());
-            match progress {
+            match pending.ready(config, policy) {
                 Progress::Wait(until) if alarm.is_due(Some(until), cx) => {}
                 Progress::Wait(_) => return Poll::Pending,
                 Progress::Yield => {
@@ -147,86 +112,4 @@ pub(crate) async fn handshake<S: TaskSocket>(
         }
     })
     .await
-}
-
-#[cfg(test)]
-mod tests {
-    use std::io::{self, ErrorKind, Read, Write};
-    use std::rc::Rc;
-
-    use mles_connection::batch::Batch;
-    use mles_connection::transport::Tls;
-    use mles_sansio::{Ending, Role, Source};
-
-    use super::*;
-
-    /// A socket that reports an event when it is read, and when it is dropped.
-    struct Reporter(Rc<Tasks<Reporter>>);
-
-    impl Read for Reporter {
-        fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
-            self.0.report(Event::Timeout);
-            Err(ErrorKind::WouldBlock.into())
-        }
-    }
-
-    impl Write for Reporter {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            Ok(bytes.len())
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    impl Socket for Reporter {
-        fn shut(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    impl TaskSocket for Reporter {
-        fn set_waker(&mut self, _: &Waker) {}
-
-        fn wake(&self) {}
-    }
-
-    impl Drop for Reporter {
-        fn drop(&mut self) {
-            self.0.report(Event::Timeout);
-        }
-    }
-
-    #[test]
-    fn a_stream_may_report_events() {
-        let limits = SessionLimits {
-            outbox: 1 << 20,
-            max_message: 1 << 20,
-            budget: 1 << 20,
-        };
-        let tasks = Rc::new(Tasks::new(0, limits));
-        let (role, source) = (Role::Accepted, Source::default());
-        let opened = Opened {
-            reader: None,
-            role,
-            source,
-            is_live: false,
-            rest: Vec::new(),
-        };
-        let socket = Reporter(tasks.clone());
-        let conn = tasks.open(opened, Transport::accepted(Tls::None, socket));
-        let session = smol::future::poll_once(tasks.run_session(conn));
-        assert_eq!(smol::block_on(session), None);
-        let mut batch = Batch::default();
-        tasks.connections().take(&mut batch);
-        let how = Ending::Lost;
-        let expected = [
-            Event::Opened { conn, role, source },
-            Event::Timeout,
-            Event::Closed { conn, how },
-            Event::Timeout,
-        ];
-        assert_eq!(batch.events, expected);
-    }
 }

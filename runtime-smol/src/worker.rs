@@ -21,7 +21,7 @@ use crate::tasks::{Tasks, handshake};
 use crate::timers::sleep;
 
 pub(crate) struct Worker {
-    pub(crate) io: Tasks<Socket>,
+    pub(crate) io: Tasks,
     pub(crate) executor: LocalExecutor<'static>,
     pub(crate) reactor: Rc<Reactor>,
     context: AcceptContext,
@@ -103,7 +103,7 @@ impl Worker {
         let context = &self.context;
         let mut pending = context.begin(&accepted, self.register(&accepted)?);
         loop {
-            match handshake(&mut pending, &context.config, &accepted, |_| {}).await {
+            match handshake(&mut pending, &context.config, &accepted).await {
                 Progress::Session { rest, role } => {
                     let source = accepted.source();
                     let mut transport = pending.into_transport();

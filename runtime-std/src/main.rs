@@ -8,5 +8,5 @@ mod main_loop;
 mod server;
 
 fn main() -> ExitCode {
-    mles_commands::main_with_settings(server::run)
+    mles_commands::main(server::run)
 }

@@ -37,7 +37,7 @@ fn is_async(name: &str) -> bool {
     names.contains(&name) || prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// What the ACME library has of them: types and timers, and no runtime. mles-acme runs its futures on a thread.
+/// What the ACME library has of them: types and timers, and no runtime. The server runs its futures on a thread.
 const OF_ACME: [&str; 3] = ["async-trait", "futures-core", "tokio"];
 
 #[test]
@@ -49,7 +49,7 @@ fn no_executor_in_the_tree() {
     assert!(found.is_empty(), "{found:?}");
     // runtime-smol has some, which proves that the check works.
     let of_smol = tree("runtime-smol");
-    for name in ["smol", "async-executor", "futures-rustls", "polling"] {
+    for name in ["smol", "async-executor", "polling"] {
         assert!(of_smol.iter().any(|it| it == name), "{name}");
         assert!(is_async(name));
     }

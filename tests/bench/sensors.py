@@ -4,8 +4,7 @@
     sudo tests/bench/sensors.py target/dist/mles [OTHER_MLES...] [--minutes 30] [--warm-up 10]
 
 All programs run at the same time, each on its own ext4 file system with default options, in a loop device.
-Status 200 promises in each case that the message survives a crash of the server. The count includes the
-file system's journal, and what the server writes when it stops.
+The count includes the file system's journal, and what the server writes when it stops.
 """
 
 import argparse

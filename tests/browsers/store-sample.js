@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 //
-// Runs inside the browser, and fills its storage with a sample from tests/released.
+// Runs inside the browser, and fills its storage with a sample from tests/stored.
 
 /** @param {string} json */
 // eslint-disable-next-line no-unused-vars -- the tests append the call

@@ -2,8 +2,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#ifndef MILLISECONDS
+#define MILLISECONDS 200
+#endif
+
 int fsync(int file) {
-    usleep(200 * 1000);
+    usleep(MILLISECONDS * 1000);
     return syscall(SYS_fsync, file);
 }
 

@@ -34,10 +34,10 @@ class Devices(Recipe):
         stored = [(it["uid"], it["payload"]) for it in server.messages("house.hall", TESTER)]
         self.assertEqual(stored, [("thermometer", "21.5")])
 
-    def test_a_sensor_accepts_status_202(self) -> None:
+    def test_a_sensor_fails_on_status_202(self) -> None:
         link = self.invite("sensor-key")
         self.serve("limit = 0\n", instead_of=KEEP)
-        self.micropython("sensor", link).output_of_success()
+        self.micropython("sensor", link).expect("OSError.*status 202")
 
     def test_the_rule_for_settings_leaves_other_channels_archived(self) -> None:
         server = self.serve(BLOCKS["config-server"] + "limit = 1\n", instead_of=KEEP)
@@ -47,7 +47,7 @@ class Devices(Recipe):
 
     def test_a_device_gets_its_settings_after_60_days(self) -> None:
         writer, device = self.invite("config-writer-key"), self.invite("config-reader-key")
-        server = self.serve(BLOCKS["config-server"].replace("1y", "30d"), instead_of=KEEP)
+        server = self.serve(BLOCKS["config-server"].replace("forever", "30d"), instead_of=KEEP)
         self.assertEqual(self.micropython("config-read", device).output_of_success(), ["rpm: 800"])
         server.post("config.pump", '{"rpm": 1}', TESTER)
         self.shell("config-write", writer).output_of_success()

@@ -48,7 +48,7 @@
 //! The adapter itself keeps a name and a number for each joined channel.
 //!
 //! [`Replayed`]: mles_sansio::Event::Replayed
-//! [`Dial`]: mles_sansio::Action::Dial
+//! [`Dial`]: mles_sansio::Output::Dial
 //! [`NodeId::backbone`]: mles_sansio::NodeId::backbone
 
 mod adapter;

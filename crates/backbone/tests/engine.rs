@@ -1,4 +1,4 @@
-//! The model of the engine does what it has to. `mles-engine` runs the same cases with a real one.
+//! The model of the engine does what it has to. `mles-server` runs the same cases with a real one.
 
 mod cases;
 mod model;

@@ -69,7 +69,8 @@ impl Client {
     /// Like [`Client::close`](crate::Client::close), it also waits until an archive has stored the messages.
     ///
     /// # Errors
-    /// Not everything has arrived: the server has refused the client or a message, or does not confirm the last ones.
+    /// - [`Error::NotStored`]: all messages were delivered, but the server may not have stored some.
+    /// - Any other error: the server has refused the client or a message, or does not confirm the last ones.
     pub fn close(&self) -> Result<(), Error> {
         block_on(self.0.close(), thread::park)
     }

@@ -40,12 +40,8 @@ pub(crate) struct Handle {
 }
 
 impl Handle {
-    /// Starts the client, which dials at once. `adapt` can change the state machine first.
-    pub(crate) fn start(
-        url: &str,
-        mut options: Options,
-        adapt: impl FnOnce(&mut Machine),
-    ) -> Result<Self, Error> {
+    /// Starts the client, which dials at once.
+    pub(crate) fn start(url: &str, mut options: Options) -> Result<Self, Error> {
         let (rename, leave_out) = (options.rename, options.leave_out);
         let (hints, resend) = (options.hints, options.resend);
         let link = Link::parse(url);
@@ -78,7 +74,6 @@ impl Handle {
             machine.resend_after_crash();
             machine.await_stored();
         }
-        adapt(&mut machine);
         let progress = machine.progress();
         let system = |error| Error::System(format!("the system has no file descriptor: {error}"));
         let (wake_writer, wake_reader) = UnixStream::pair().map_err(system)?;

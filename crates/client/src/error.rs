@@ -29,6 +29,14 @@ pub enum Error {
         /// What has happened.
         text: String,
     },
+    /// All messages were delivered, but the server may not have stored some, for example because its disk is full.
+    /// Members who were online have them, so sending them again repeats them.
+    NotStored {
+        /// The number of messages that may not be stored.
+        messages: u64,
+        /// What has happened.
+        text: String,
+    },
     /// The client is finishing, or has ended without an error. After a failure, [`Client::send`](crate::Client::send)
     /// returns that failure instead, such as [`Refused`](Self::Refused).
     Ended,
@@ -45,6 +53,7 @@ impl Error {
         Err(match end {
             End::Done => return Ok(()),
             End::Refused { code } => Self::Refused { code, text },
+            End::NotStored { messages } => Self::NotStored { messages, text },
             End::Unreachable => Self::Unreachable(text),
             End::Unproved { messages } | End::Assumed { messages } => {
                 Self::Unconfirmed { messages, text }
@@ -60,6 +69,7 @@ impl fmt::Display for Error {
             | Self::Unreachable(text)
             | Self::Refused { text, .. }
             | Self::Unconfirmed { text, .. }
+            | Self::NotStored { text, .. }
             | Self::TooBig(text)
             | Self::System(text) => text,
             Self::Ended => ENDED,

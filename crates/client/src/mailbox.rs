@@ -102,6 +102,8 @@ impl Mailbox {
         let mut inner = self.lock();
         if inner.finished || inner.over {
             let reason = inner.outcome.clone().and_then(Result::err);
+            // That error would tell the caller that this message was delivered.
+            let reason = reason.filter(|error| !matches!(error, Error::NotStored { .. }));
             return Poll::Ready(Err(reason.unwrap_or(Error::Ended)));
         }
         if inner.requests.len() >= COMMANDS {

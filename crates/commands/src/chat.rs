@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use jiff::Zoned;
 use mles_client::Envelope;
 use mles_common::client::{Event, Options, chat};
+use mles_common::io::units::rough_size;
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
 use mles_sansio::client::{Age, Delivery, End};
@@ -185,6 +186,7 @@ impl Chat {
                 return Break(match end {
                     // The last messages may be unconfirmed, which does not matter at a terminal.
                     End::Done | End::Assumed { .. } => Ok(ExitCode::SUCCESS),
+                    End::NotStored { .. } => Ok(crate::code(end, &why)),
                     End::Unproved { .. } | End::Refused { .. } | End::Unreachable => Err(why),
                 });
             }
@@ -262,7 +264,10 @@ impl Chat {
             .label
             .as_ref()
             .map_or(String::new(), |it| format!("{it}, "));
-        let description = format!("[{label}{}] /save {number}", size(file.content.len()));
+        let description = format!(
+            "[{label}{}] /save {number}",
+            rough_size(file.content.len() as u64)
+        );
         let description = self.dim(&description);
         let is_unknown = file.label.is_none();
         match is_unknown
@@ -381,14 +386,6 @@ impl Chat {
             true => format!("\x1b[{style}m{text}\x1b[0m"),
             false => text.to_owned(),
         }
-    }
-}
-
-fn size(bytes: usize) -> String {
-    match bytes {
-        0..1024 => format!("{bytes} bytes"),
-        1024..0x10_0000 => format!("{} KiB", bytes / 1024),
-        _ => format!("{:.1} MiB", bytes as f64 / 1_048_576.0),
     }
 }
 

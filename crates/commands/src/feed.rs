@@ -141,7 +141,7 @@ impl<W: Write> Printer<W> {
                 let payload = &message.frame.payload;
                 write!(self.out, "{}: ", show::one_line(channel))?;
                 match self.is_terminal {
-                    true => write!(self.out, "{}", show::text(payload))?,
+                    true => write!(self.out, "{}", show::indented(&show::text(payload)))?,
                     false => self.out.write_all(payload)?,
                 }
                 writeln!(self.out)

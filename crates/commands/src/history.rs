@@ -12,7 +12,7 @@ use mles_sansio::Record;
 use mles_sansio::header::announces;
 use mles_server::config::{HistoryCommand, HistoryTask};
 use mles_server::history::contents::{ChannelSummary, channels};
-use mles_server::internal::{HistoryRequest, back_up, check, export, forget};
+use mles_server::internal::{back_up, check, export, forget};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 use crate::progress::{self, with_progress};
@@ -21,23 +21,22 @@ use mles_server::internal::spell;
 
 const OPENING: &str = "Opening the file";
 
-pub(crate) fn run(request: &HistoryRequest) -> Result<ExitCode, String> {
-    let HistoryCommand { file, task } = &request.command;
+pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
+    let HistoryCommand { file, task } = command;
     check_file(file)?;
     let mut stdout = BufWriter::new(io::stdout().lock());
     let mut written = Ok(());
     match task {
-        HistoryTask::List if request.checks => written = writeln!(stdout, "{}", verify(file)?),
+        HistoryTask::Check => written = writeln!(stdout, "{}", verify(file)?),
         HistoryTask::List => {
             let channels = with_progress("Counting messages", |_| channels(file))?;
             written = stdout.write_all(table(&channels).as_bytes());
         }
+        HistoryTask::SaveFiles { channel, folder } => {
+            return crate::history_files::run(file, &exported(file, channel)?, folder);
+        }
         HistoryTask::Export(channel) => {
-            let channel = listed(file, channel)?;
-            let channel = &composed(file, &channel)?.unwrap_or(channel);
-            if let Some(folder) = &request.files {
-                return crate::history_files::run(file, channel, folder);
-            }
+            let channel = &exported(file, channel)?;
             let mut print = || {
                 export(file, channel, |record| {
                     written = stdout.write_all(line(channel, record).as_bytes());
@@ -116,6 +115,12 @@ fn check_file(file: &Path) -> Result<(), String> {
         Ok(_) => Ok(()),
         Err(error) => Err(format!("'{shown}': {error}")),
     }
+}
+
+/// The stored channel that the user means by this name.
+fn exported(file: &Path, name: &str) -> Result<String, String> {
+    let channel = listed(file, name)?;
+    Ok(composed(file, &channel)?.unwrap_or(channel))
 }
 
 /// The name with composed accents, as clients send it, if the file has only that form of the name.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::string::FromUtf8Error;
 
 use mles_common::client::{Options, chat};
-use mles_common::io::text::first_line;
+use mles_common::io::text::refuse_utf16;
 use mles_sansio::alert::Fields;
 use mles_sansio::{Frame, Name};
 use mles_server::config::{CommandConfig, Publication, PublishInput};
@@ -117,6 +117,10 @@ impl MessageFormat {
     }
 
     fn text(&self, mut text: String) -> Frame {
+        // JSON parsers reject a text that starts with a byte order mark.
+        if text.starts_with('\u{feff}') {
+            text.remove(0);
+        }
         if !self.fields.is_empty() {
             text = self.fields.compose(&text);
         }
@@ -178,14 +182,14 @@ impl MessageSource {
     pub(crate) fn line(&mut self, line: Option<Vec<u8>>) -> Result<Option<Frame>, String> {
         self.read += 1;
         let number = self.read;
-        let Some(mut bytes) = line else {
+        let Some(bytes) = line else {
             self.skipped.push(number);
             self.left_out += 1;
             self.tell(number, "is omitted: it is too long for a message");
             return Ok(None);
         };
         if number == 1 && !self.form.is_binary {
-            bytes = first_line(bytes).map_err(|error| format!("stdin: {error}"))?;
+            refuse_utf16(&bytes).map_err(|error| format!("stdin: {error}"))?;
         }
         let frame = self.form.frame(bytes).unwrap_or_else(|error| {
             self.changed += 1;
@@ -251,7 +255,9 @@ mod tests {
         let expected = Frame::text("backup: done");
         assert_eq!(feed.line(whole(b"done")), Ok(Some(expected.clone())));
         let marked = feed.line(whole(b"\xef\xbb\xbfdone"));
-        assert_ne!(marked, Ok(Some(expected)), "not the first line");
+        assert_eq!(marked, Ok(Some(expected)));
+        let file = MessageFormat::default().frame(b"\xef\xbb\xbf{}\r\n".to_vec());
+        assert_eq!(file, Ok(Frame::text("{}\r\n")));
         let expected = Frame::text("backup: J\u{fffd}rg");
         assert_eq!(feed.line(whole(b"J\xf6rg")), Ok(Some(expected)));
     }

@@ -18,7 +18,7 @@ use mles_server::config::{CommandConfig, PublishInput, Task};
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 
-use crate::say;
+use crate::{code, say};
 
 pub(crate) enum ProgramEvent {
     /// An event of the client. With `--state-file`, the position after it follows.
@@ -48,10 +48,7 @@ pub(crate) struct Program {
 impl Drop for Program {
     fn drop(&mut self) {
         self.say_notes();
-        // After a timeout or an interruption, the client may still await reports.
-        let storage = storage(&self.client);
-        let total = storage.not_stored + storage.awaited.end - storage.awaited.start;
-        warn(self.take_storage_warning(total));
+        warn(self.take_storage_warning(self.unstored()));
     }
 }
 
@@ -151,10 +148,17 @@ impl Program {
 
     /// Waits for the next event; `None` after `until`.
     pub(crate) fn next(&self, until: Option<Instant>) -> Option<ProgramEvent> {
-        match until.map(|until| until.saturating_duration_since(Instant::now())) {
+        let event = match until.map(|until| until.saturating_duration_since(Instant::now())) {
             Some(left) => self.receiver.recv_timeout(left).ok(),
             None => self.receiver.recv().ok(),
+        };
+        // The command's error replaces the warning.
+        if let Some(ProgramEvent::Client(Event::Ended { end, .. }, ..)) = &event
+            && let End::NotStored { messages } = end
+        {
+            self.warned.set(*messages);
         }
+        event
     }
 
     /// What the client has noticed on a private channel since the last call. Missing messages have an event.
@@ -182,7 +186,7 @@ impl Program {
 
     /// A warning about those of the `total` unstored messages that no earlier warning has covered.
     pub(crate) fn take_storage_warning(&self, total: u64) -> Option<String> {
-        let messages = match total - self.warned.replace(total) {
+        let messages = match total.saturating_sub(self.warned.replace(total)) {
             0 => return None,
             1 => "1 message was".to_owned(),
             count => format!("{count} messages were"),
@@ -193,6 +197,23 @@ impl Program {
     /// Prints that warning to stderr.
     pub(crate) fn warn_not_stored(&self) {
         warn(self.take_storage_warning(self.client.not_stored()));
+    }
+
+    /// Number of delivered messages that may not be stored. After a timeout or an interruption, this includes those
+    /// whose reports the client still awaits.
+    fn unstored(&self) -> u64 {
+        let storage = storage(&self.client);
+        storage.not_stored + storage.awaited.end - storage.awaited.start
+    }
+
+    /// The end of a command that stops waiting after the server has accepted all messages.
+    pub(crate) fn end_without_waiting(&self) -> End {
+        let messages = self.unstored();
+        self.warned.set(messages);
+        match messages {
+            0 => End::Done,
+            _ => End::NotStored { messages },
+        }
     }
 
     /// Whether a server with storage reports has accepted all `given` messages.
@@ -207,19 +228,26 @@ impl Program {
             .max(storage(&self.client).awaited.end)
     }
 
-    /// Leaves the channel, with a timeout.
-    pub(crate) fn leave(&self) {
+    /// Leaves the channel, with a timeout. Returns whether the user has interrupted the program meanwhile.
+    pub(crate) fn leave(&self) -> bool {
         self.client.finish();
         let deadline = Some(Instant::now() + LEAVE_TIMEOUT);
+        let mut is_interrupted = false;
         while let Some(event) = self.next(deadline)
             && !matches!(event, ProgramEvent::Client(Event::Ended { .. }, ..))
-        {}
+        {
+            is_interrupted |= matches!(event, ProgramEvent::Interrupted);
+        }
+        is_interrupted
     }
 
     /// The exit code after an interruption, if the client was given this many messages.
     pub(crate) fn interrupted_exit(&self, given: u64) -> ExitCode {
         let what = match given.saturating_sub(self.accepted()) {
-            0 => return ExitCode::SUCCESS,
+            0 => {
+                let end = self.end_without_waiting();
+                return code(end, &end.to_string());
+            }
             1 => "message".to_owned(),
             messages => format!("{messages} messages"),
         };

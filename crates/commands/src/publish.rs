@@ -95,12 +95,14 @@ pub(crate) fn run(
                 program.leave();
                 return Ok(program.interrupted_exit(lock(&source).given));
             }
-            Some(ProgramEvent::Typed(_)) => {}
-            Some(ProgramEvent::NotStored) => program.warn_not_stored(),
+            // After the end of the input, the error follows soon.
+            Some(ProgramEvent::NotStored) if publish.input.is_none() => program.warn_not_stored(),
+            Some(ProgramEvent::Typed(_) | ProgramEvent::NotStored) => {}
             None if publish.input.is_some() && program.has_delivered(given) => {
                 let mut source = lock(&source);
                 source.left_out(&client.take_left_out());
-                return publish.ended(End::Done, "", source.outcome());
+                let end = program.end_without_waiting();
+                return publish.ended(end, &end.to_string(), source.outcome());
             }
             None => match uploaded_at(client).filter(|at| *at > publish.since) {
                 Some(at) => publish.since = at,
@@ -187,7 +189,9 @@ impl Publish {
         let code = code(end, why);
         match self.input.unwrap_or(Ok(())).and(outcome) {
             // An error of the input is the cause of what follows from it.
-            Err(line) if matches!(end, End::Done | End::Assumed { .. }) => Err(line),
+            Err(line) if matches!(end, End::Done | End::Assumed { .. } | End::NotStored { .. }) => {
+                Err(line)
+            }
             Ok(()) | Err(_) => Ok(code),
         }
     }
@@ -219,7 +223,7 @@ impl Publish {
 mod tests {
     use super::*;
 
-    /// An input error replaces only a success.
+    /// An input error replaces only an end that says that all messages were delivered.
     #[test]
     fn a_mistake_in_the_input() {
         let ended = |end, mistake: Option<&str>| {
@@ -229,6 +233,9 @@ mod tests {
         };
         assert_eq!(ended(End::Done, None), Ok(ExitCode::SUCCESS));
         assert_eq!(ended(End::Done, Some("x")), Err("x".to_owned()));
+        let unstored = End::NotStored { messages: 1 };
+        assert_eq!(ended(unstored, None), Ok(ExitCode::from(4)));
+        assert_eq!(ended(unstored, Some("x")), Err("x".to_owned()));
         let refused = End::Refused { code: 4001 };
         assert_eq!(ended(refused, Some("x")), Ok(ExitCode::FAILURE));
     }

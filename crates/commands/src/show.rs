@@ -34,6 +34,11 @@ pub(crate) fn text(payload: &[u8]) -> String {
     escape_controls(&without_sequence(&String::from_utf8_lossy(payload))).to_string()
 }
 
+/// Indents the further lines of a text, so that they cannot look like another message.
+pub(crate) fn indented(text: &str) -> String {
+    text.replace('\n', "\n  ")
+}
+
 /// A message as a line of JSON. With `names`, a name in front of a text has its own field.
 pub(crate) fn json(
     delivery: &Delivery,

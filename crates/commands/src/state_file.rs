@@ -20,6 +20,8 @@ pub(crate) struct StateFile {
     /// Standard output, if that is a file.
     output: Option<File>,
     position: Option<Position>,
+    /// Whether a run has failed because of a gap, and has ended at `position`.
+    has_reported_gap: bool,
     /// When `position` has to be saved. `None` if it is saved.
     due: Option<Instant>,
     /// Number of changes since the last save.
@@ -67,6 +69,7 @@ impl StateFile {
             _lock: lock,
             output: redirected_stdout(),
             position,
+            has_reported_gap: content.trim_ascii_end().ends_with(GAP_FIELD.as_bytes()),
             due: None,
             changes: 0,
         })
@@ -86,7 +89,16 @@ impl StateFile {
             self.due = Some(Instant::now());
         }
         self.due.get_or_insert_with(|| Instant::now() + SAVE_DELAY);
-        self.position = Some(position);
+        (self.position, self.has_reported_gap) = (Some(position), false);
+    }
+
+    /// Notes that this run has met a gap. Returns whether the run has to fail.
+    ///
+    /// A server can repeat a gap until the reader has received a later message. Until the position moves, the repeats
+    /// therefore do not count. The run that moves it fails again, so a further loss is not hidden.
+    pub(crate) fn note_gap(&mut self) -> bool {
+        self.due = Some(Instant::now());
+        !std::mem::replace(&mut self.has_reported_gap, true)
     }
 
     /// When to call [`save`](Self::save).
@@ -106,7 +118,11 @@ impl StateFile {
         // After a power failure, the state file must not be ahead of the output.
         let synced = self.output.as_ref().map_or(Ok(()), File::sync_data);
         synced.map_err(|error| format!("can't write to stdout: {error}"))?;
-        let text = format!("{position}\n");
+        let mut text = position.to_string();
+        if self.has_reported_gap {
+            text.replace_range(text.len() - 1.., GAP_FIELD);
+        }
+        text.push('\n');
         file::replace(&self.path, text.as_bytes()).map_err(|error| unwritable(&self.path, &error))
     }
 }
@@ -128,6 +144,9 @@ fn unwritable(path: &Path, error: &io::Error) -> String {
         "--state-file: can't write '{path}': {error}; its directory must exist, be writable and have free space"
     )
 }
+
+/// Ends the position's JSON object if a gap was reported. [`Position::parse`] ignores the field.
+const GAP_FIELD: &str = r#","gap":true}"#;
 
 /// How long a position stays unsaved. Each save waits for the disk.
 const SAVE_DELAY: Duration = Duration::from_secs(1);

@@ -5,7 +5,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::time::Instant;
 
-use mles_client::{Envelope, Position};
+use mles_client::{Envelope, Name, Position};
 use mles_common::client::age::{AgeTracker, MessageAge};
 use mles_common::client::{Event, Options};
 use mles_sansio::access::Denial;
@@ -33,12 +33,6 @@ pub(crate) fn run(
     let state_file = state_file
         .map(|file| StateFile::open(file, &config.channel))
         .transpose()?;
-    let position = state_file.as_ref().and_then(StateFile::position).cloned();
-    let program = Program::start_at(config, options, position)?;
-    program.spawn(|_, events| {
-        reader_gone();
-        let _ = events.send(ProgramEvent::Interrupted);
-    })?;
     // An overflow means no deadline.
     let until = wanted
         .timeout
@@ -51,6 +45,8 @@ pub(crate) fn run(
     }
     // An archive can supply messages without a pause for hours.
     let reads_archive = sub.needs_entries || config.last.is_some();
+
+    let mut program = join(config, options.clone(), sub.position())?;
     let outcome = loop {
         if reads_archive && until.is_some_and(|until| until <= Instant::now()) {
             break sub.flush().break_value().unwrap_or_else(|| sub.timed_out());
@@ -58,12 +54,52 @@ pub(crate) fn run(
         if let Break(outcome) = sub.step(&program, until) {
             break outcome;
         }
+        if sub.rejoin == Rejoin::Due {
+            sub.rejoin = Rejoin::Started(program.client.name());
+            sub.ages = AgeTracker::resumed();
+            let is_interrupted = program.leave();
+            let first = match join(config, options.clone(), sub.position()) {
+                Ok(second) => std::mem::replace(&mut program, second),
+                Err(line) => return sub.save().and(Err(line)),
+            };
+            // Until the second program has started, only the first one gets signals.
+            if is_interrupted
+                || matches!(
+                    first.next(Some(Instant::now())),
+                    Some(ProgramEvent::Interrupted)
+                )
+            {
+                break Ok(ExitCode::SUCCESS);
+            }
+        }
     };
-    let saved = sub.state_file.as_mut().map_or(Ok(()), StateFile::save);
+
+    let fails = outcome == Ok(ExitCode::SUCCESS)
+        && sub.is_incomplete
+        && sub.state_file.as_mut().is_some_and(StateFile::note_gap);
+    let saved = sub.save();
     // Flushes the output.
     drop(sub);
     program.leave();
-    saved.and(outcome)
+    saved?;
+    if fails {
+        say(INCOMPLETE);
+        return Ok(ExitCode::from(3));
+    }
+    outcome
+}
+
+fn join(
+    config: &CommandConfig,
+    options: Options,
+    position: Option<&Position>,
+) -> Result<Program, String> {
+    let program = Program::start_at(config, options, position.cloned())?;
+    program.spawn(|_, events| {
+        reader_gone();
+        let _ = events.send(ProgramEvent::Interrupted);
+    })?;
+    Ok(program)
 }
 
 /// Waits until stdout is closed, so that `| head -1` ends the program on an idle channel, too.
@@ -90,6 +126,21 @@ struct Subscribe<W: Write> {
     /// Whether the options require the times or ids of messages.
     needs_entries: bool,
     state_file: Option<StateFile>,
+    /// Whether a run with `--state-file` and `--history` has passed a gap.
+    is_incomplete: bool,
+    rejoin: Rejoin,
+}
+
+/// A position needs an id of the server's current run. Otherwise the next run could miss a restart of the server, or
+/// would hear of the same gap again. On an idle channel, the only such id is that of the command's own announcement,
+/// which the server replays only at the next join (W1.4). The command then joins a second time.
+#[derive(Debug, PartialEq)]
+enum Rejoin {
+    Undecided,
+    Due,
+    /// The second history is not complete yet. It contains the announcement of this name.
+    Started(Name),
+    Done,
 }
 
 impl<W: Write> Subscribe<W> {
@@ -105,6 +156,8 @@ impl<W: Write> Subscribe<W> {
             has_history: false,
             needs_entries: false,
             state_file: None,
+            is_incomplete: false,
+            rejoin: Rejoin::Undecided,
         }
     }
 
@@ -113,6 +166,14 @@ impl<W: Write> Subscribe<W> {
             self.ages = AgeTracker::resumed();
         }
         (self.needs_entries, self.state_file) = (true, Some(state_file));
+    }
+
+    fn position(&self) -> Option<&Position> {
+        self.state_file.as_ref()?.position()
+    }
+
+    fn save(&mut self) -> Result<(), String> {
+        self.state_file.as_mut().map_or(Ok(()), StateFile::save)
     }
 
     /// Waits for an event and handles it. Events that are available are written together.
@@ -162,12 +223,34 @@ impl<W: Write> Subscribe<W> {
         if let (Some(history), Event::Received(delivery)) = (&mut self.history, &event) {
             delivery.joined.iter().for_each(|it| history.names.add(it));
         }
-        self.handle(event, envelope)?;
+        let is_caught_up = matches!(event, Event::CaughtUp { .. });
+        if !self.is_echo(&event) {
+            self.handle(event, envelope)?;
+        }
         self.flush()?;
+
+        if is_caught_up {
+            let needs_id = self.is_incomplete || !position.has_id();
+            self.rejoin = match self.rejoin {
+                Rejoin::Undecided if needs_id => Rejoin::Due,
+                Rejoin::Undecided | Rejoin::Due | Rejoin::Started(_) | Rejoin::Done => Rejoin::Done,
+            };
+            self.has_history = self.rejoin == Rejoin::Done;
+        }
         if let Some(file) = &mut self.state_file {
             file.record(position);
         }
         self.end_if_complete()
+    }
+
+    /// Whether an event is only an effect of the second join: the own announcement, or the same gap again.
+    fn is_echo(&self, event: &Event) -> bool {
+        let Rejoin::Started(name) = &self.rejoin else {
+            return false;
+        };
+        let is_own =
+            matches!(event, Event::Received(delivery) if delivery.joined.as_ref() == Some(name));
+        is_own || self.is_incomplete && matches!(event, Event::Resumed { .. })
     }
 
     fn event(&mut self, event: Event, envelope: Option<Envelope>) -> Step {
@@ -196,7 +279,11 @@ impl<W: Write> Subscribe<W> {
             Event::Received(delivery) => return self.received(&delivery, envelope, age),
             Event::Ended { end, why } => return Break(Ok(code(end, &why))),
             Event::CaughtUp { .. } => self.has_history = true,
-            Event::Connected | Event::Waiting { .. } | Event::Resumed { .. } => {}
+            Event::Resumed { gap_possible } => {
+                self.is_incomplete |=
+                    gap_possible && self.wanted.history && self.state_file.is_some();
+            }
+            Event::Connected | Event::Waiting { .. } => {}
         }
         self.state.tell(&event);
         Continue(())
@@ -278,6 +365,9 @@ const REMEMBER: usize = 8192;
 
 const NO_ENTRIES: &str = "this server does not tell the times and ids of messages (entries): leave out --since and \
     --state-file";
+
+const INCOMPLETE: &str =
+    "error: messages may be missing from the output; the next run continues after the gap";
 
 const STALE: &str = "mles: --live has left out a message that is out of order, or more than five minutes off: check the \
     clocks of this machine and of the sender";

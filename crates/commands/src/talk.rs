@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_client::blocking::Client;
 use mles_common::client::{Event, Options};
-use mles_common::io::text::first_line;
+use mles_common::io::text::{BYTE_ORDER_MARK, refuse_utf16};
 use mles_sansio::Kind;
 use mles_sansio::access::Denial;
-use mles_sansio::client::{Age, Delivery};
+use mles_sansio::client::{Age, Delivery, End};
 use mles_server::config::CommandConfig;
 
 use crate::input::{LONGEST, read_lines};
@@ -98,7 +98,10 @@ fn send(client: &Client, given: &AtomicU64) -> Result<(), String> {
 fn text(line: Option<Vec<u8>>, is_first: bool) -> Result<String, String> {
     let mut line = line.ok_or("the line is too long for a message")?;
     if is_first {
-        line = first_line(line)?;
+        refuse_utf16(&line)?;
+        if line.starts_with(BYTE_ORDER_MARK) {
+            line.drain(..BYTE_ORDER_MARK.len());
+        }
     }
     String::from_utf8(line).map_err(|_| "the line is not UTF-8".to_owned())
 }
@@ -135,7 +138,8 @@ impl<W: Write> Talk<W> {
             }
             Event::Ended { end, why } => {
                 let code = code(end, &why);
-                return Break(Ok(match code == ExitCode::SUCCESS && self.is_incomplete {
+                let says_delivered = matches!(end, End::Done | End::NotStored { .. });
+                return Break(Ok(match says_delivered && self.is_incomplete {
                     true => ExitCode::FAILURE,
                     false => code,
                 }));
@@ -169,8 +173,7 @@ impl<W: Write> Talk<W> {
             (None, Kind::Binary) => writeln!(out, "{mark} ({} bytes)", payload.len())?,
             (None, Kind::Text) => {
                 let text = show::escape_controls(&String::from_utf8_lossy(payload));
-                // Further lines are indented, so that they can't look like another message.
-                writeln!(out, "{mark} {}", text.replace('\n', "\n  "))?;
+                writeln!(out, "{mark} {}", show::indented(&text))?;
             }
         }
         out.flush()
@@ -180,7 +183,6 @@ impl<W: Write> Talk<W> {
 #[cfg(test)]
 mod tests {
     use mles_sansio::Frame;
-    use mles_sansio::client::End;
 
     use super::*;
 

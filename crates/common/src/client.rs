@@ -192,19 +192,6 @@ impl Progress {
     }
 }
 
-/// Whether this event means that the client is connected.
-///
-/// # Errors
-/// One line: the client has ended.
-pub fn is_connected(event: Option<Event>) -> Result<bool, String> {
-    match event {
-        Some(Event::Connected) => Ok(true),
-        Some(Event::Ended { why, .. }) => Err(why),
-        Some(_) => Ok(false),
-        None => Err(ENDED.to_owned()),
-    }
-}
-
 /// The error of a client that has ended.
 pub const ENDED: &str = "the client has ended";
 

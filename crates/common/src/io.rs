@@ -6,6 +6,7 @@ pub mod clock;
 pub mod deadline;
 pub mod file;
 pub mod key;
+pub mod migration;
 pub mod network;
 pub(crate) mod panics;
 pub mod random;

@@ -42,8 +42,6 @@ enum Owner {
     Session(ConnId),
     /// An upload whose body is still arriving.
     Upload(Arc<TcpStream>),
-    /// The same, but its thread notices by itself that it has no room.
-    PolledUpload(Arc<TcpStream>),
     /// An upload that waits for its answer. It can no longer be evicted.
     CompleteUpload,
 }
@@ -103,15 +101,11 @@ impl IncomingBudget {
         lock(&self.0).turns.set_limit(bytes);
     }
 
-    /// An empty reservation for an upload. An eviction shuts down the reading side of `socket`, so that the upload's
-    /// thread wakes up and can still answer.
+    /// An empty reservation for an upload. Its thread calls [`Reservation::check`] while it waits.
+    /// Only the shutdown of the server shuts the socket down.
     #[must_use]
     pub fn for_upload(&self, socket: Arc<TcpStream>) -> Reservation {
         self.reserve(Owner::Upload(socket))
-    }
-
-    pub(crate) fn for_polled_upload(&self, socket: Arc<TcpStream>) -> Reservation {
-        self.reserve(Owner::PolledUpload(socket))
     }
 
     pub(crate) fn for_session(&self, conn: ConnId) -> Reservation {
@@ -123,7 +117,7 @@ impl IncomingBudget {
         let mut ledger = lock(&self.0);
         ledger.is_closed = true;
         ledger.owners.retain(|_, owner| match owner {
-            Owner::Upload(socket) | Owner::PolledUpload(socket) => {
+            Owner::Upload(socket) => {
                 stop_reading(socket);
                 false
             }
@@ -230,8 +224,7 @@ impl Ledger {
             self.turns.remove(ticket);
             match self.owners.remove(&ticket) {
                 Some(Owner::Session(conn)) => events.push(no_room(conn)),
-                Some(Owner::Upload(socket)) => stop_reading(&socket),
-                Some(Owner::PolledUpload(_) | Owner::CompleteUpload) | None => {}
+                Some(Owner::Upload(_) | Owner::CompleteUpload) | None => {}
             }
         }
         events
@@ -259,7 +252,6 @@ fn stop_reading(socket: &TcpStream) {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read;
     use std::net::TcpListener;
 
     use super::*;
@@ -287,16 +279,6 @@ mod tests {
         assert_eq!(upload.check(), Ok(()));
         drop(upload);
         assert_eq!(budget.for_session(SESSION).resize(100, false), []);
-    }
-
-    #[test]
-    fn an_evicted_upload_stops_waiting_for_its_body() {
-        let budget = IncomingBudget::new(100);
-        let (socket, _client) = connection();
-        let upload = budget.for_upload(socket.clone());
-        assert_eq!(upload.resize(101, false), []);
-        assert_eq!((&*socket).read(&mut [0]).unwrap(), 0);
-        assert_eq!(upload.complete(), Err(Evicted::NoRoom));
     }
 
     #[test]

@@ -1,8 +1,5 @@
 //! For the other crates of Mles. These items can change in any version.
 
-use std::net::TcpStream;
-use std::sync::Arc;
-
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
 use mles_sansio::{Output, control, history};
 
@@ -10,8 +7,8 @@ pub use self::dial::{DIAL_TIMEOUT, DialHandshake};
 #[cfg(feature = "streams")]
 pub use self::woken::Woken;
 use crate::http::{Head, Health};
+use crate::incoming::IncomingBudget;
 pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
-use crate::incoming::{IncomingBudget, Reservation};
 pub use crate::json::line::{Content, Layout, Line, write_payload};
 use crate::pending::{Pending, Policy, Progress, Settings};
 use crate::transport::Socket;
@@ -80,13 +77,6 @@ const THREAD_MESSAGES_MIN: usize = 2;
 /// [`has_channels`](crate::pending::AcceptConfig::has_channels). Only the first call counts.
 pub fn set_router(health: &Health, wants: fn(&Head<'_>) -> bool) {
     health.router.get_or_init(|| wants);
-}
-
-/// Like [`IncomingBudget::for_upload`], for a thread that calls [`Reservation::check`] while it waits. Only the
-/// shutdown of the server shuts the socket down.
-#[must_use]
-pub fn polled_upload(budget: &IncomingBudget, socket: Arc<TcpStream>) -> Reservation {
-    budget.for_polled_upload(socket)
 }
 
 /// The budget of a server with a memory limit. Each thread that shares it gets `outboxes` bytes for its outboxes, and

@@ -17,7 +17,7 @@ pub(crate) struct Session<S> {
     pub(crate) conn: ConnId,
     /// The address of the client; `None` if this server dialed.
     pub(crate) client: Option<Source>,
-    /// The denial that has been logged. The released `Action::Close` takes its text from it.
+    /// The denial that has been logged.
     pub(crate) denial: Option<Denial>,
     /// It is being closed because the server shuts down.
     pub(crate) is_shutting_down: bool,

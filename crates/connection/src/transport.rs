@@ -195,17 +195,6 @@ impl<S: Socket> Transport<S> {
         self.socket.shut()
     }
 
-    /// Closes TLS and ends the writing side. Input is still decrypted. Call it again if the socket was full.
-    ///
-    /// # Errors
-    /// The connection is broken, or the socket is full.
-    pub fn close_output(&mut self) -> io::Result<()> {
-        let result = self.shut();
-        // rustls sends only one close alert, however often it is asked to.
-        self.is_closing = false;
-        result
-    }
-
     /// Encrypts all masked bytes.
     fn put_masked(&mut self) -> io::Result<()> {
         while let Some(masking) = &mut self.masking

@@ -52,13 +52,11 @@ pub(crate) use variables::{HANDOVER_VARIABLE, LISTENING_VARIABLE};
 pub use variables::{unknown_variables, variable_warnings};
 
 pub use crate::acme::config::{AcmeConfig, external_key};
-pub use crate::backbone::address as engine_address;
 pub use crate::cli::erase::EraseCommand;
 pub use crate::cli::history::{HistoryCommand, HistoryTask};
 pub use crate::cli::invite::{Invitation, InviteCommand};
 pub use crate::cli::secret::SecretCommand;
 pub use crate::cli::shared::arguments::version_is;
-pub use crate::cli::shared::client::CLIENT_COMMANDS;
 pub use crate::cli::shared::client::common::CommandConfig;
 pub use crate::cli::shared::client::task::{Format, Publication, PublishInput, Subscription, Task};
 pub use crate::cli::shared::control::{ControlCommand, ControlTask, KeysToRevoke};
@@ -69,4 +67,4 @@ pub use crate::web::config::WebConfig;
 pub use crate::web::proxy::rule::{Place, ProxyRule, Target};
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -3,7 +3,6 @@
 pub use crate::alert_text::without_sequence;
 pub use crate::channel_names::spell;
 pub use crate::cli::grant::GrantCommand;
-pub use crate::cli::history::HistoryRequest;
 pub use crate::cli::invite::KeysToReplace;
 pub use crate::cli::run_command;
 pub use crate::cli::setup::SetupCommand;

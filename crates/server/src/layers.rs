@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// The program's command line lists the commands. The other two files re-export released and internal items.
+/// The program's command line lists the commands. The other two files re-export items.
 const MAY_IMPORT_COMMANDS: [&str; 3] = ["config/cli.rs", "config.rs", "internal.rs"];
 
 fn sources(path: &Path) -> Vec<PathBuf> {

@@ -110,7 +110,7 @@ pub(crate) fn span(text: &str) -> Option<Span> {
 pub(crate) fn duration(text: &str) -> Option<Duration> {
     span(text)
         .and_then(length)
-        .or_else(|| released_duration(text))
+        .or_else(|| setting_duration(text))
 }
 
 pub(crate) fn length(span: Span) -> Option<Duration> {
@@ -123,7 +123,7 @@ pub(crate) fn length(span: Span) -> Option<Duration> {
 }
 
 /// The spellings of timeouts and retentions that jiff lacks, such as `1.5d`, `30m1h` and `99999y`.
-fn released_duration(text: &str) -> Option<Duration> {
+fn setting_duration(text: &str) -> Option<Duration> {
     if let Some(Retention::For(age)) = Retention::parse(text) {
         return Some(age);
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::Parser;
 use mles_client::{Key, Trust};
 use mles_common::client::link::{Link, mentions_secret};
+use mles_common::client::secret::could_be_secret;
 use mles_common::io::address::Address;
 use mles_common::io::file::NamedFile;
 use mles_common::io::key::{self, KEY_MAX};
@@ -142,6 +143,9 @@ impl Settings {
         if channels.is_empty() {
             channels.extend(link.channel);
         }
+        if channels.iter().any(|name| could_be_secret(name)) {
+            return Err("a channel's name looks like the secret of a private channel, which v1 can't join: choose another name".into());
+        }
         let access = access(
             channels,
             given.address_hashes,
@@ -254,7 +258,7 @@ fn server_key(
         (None, Some(path), None) => NamedFile::new("--key-file", path),
         _ => return Err("the link or MLES_KEY has a key already: leave --key-file out".into()),
     };
-    let text = file.read_text(64 << 10, "a file whose first line is the key")?;
+    let text = key::decode_file(file.read_whole(64 << 10, "a file whose first line is the key")?);
     let line = text.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let name = &file.name;
     if line.starts_with(b"-----BEGIN ") {

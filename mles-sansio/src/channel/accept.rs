@@ -29,6 +29,8 @@ pub(crate) struct Accepted {
 
     // Extensions
     pub(crate) readers: Readers,
+    /// Whether the readers already have this message under another id (V7.6).
+    pub(crate) is_repeat: bool,
     /// The message's place in the order of arrival.
     pub(crate) stamp: u64,
     /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
@@ -133,8 +135,13 @@ impl Channel {
             stamp,
             noticed: Noticed::After(self.seq),
         };
-        Accepted {
+        let may_repeat = !self.links.is_empty();
+        let repeat = may_repeat
+            .then(|| self.history.find_repeat(&record, stamp))
+            .flatten();
+        let accepted = Accepted {
             frames,
+            is_repeat: repeat.is_some(),
             plain_members: readers.plain_among(self.members.len()),
             readers,
             stamp,
@@ -142,7 +149,11 @@ impl Channel {
             dropped: self.store(record, arrival, config),
             stored: config.store_history.then(|| (self.name.clone(), who)),
             waiting_costs_too_much: self.waiting_costs_too_much(config),
+        };
+        if let Some(repeat) = repeat {
+            self.history.hide(repeat);
         }
+        accepted
     }
 }
 

@@ -14,6 +14,7 @@ use crate::api::{Entry, Frame, Name, NodeId, Record};
 use crate::history::IdRange;
 
 mod arrival;
+mod repeats;
 mod replay_content;
 mod replays;
 mod senders;
@@ -116,6 +117,7 @@ pub(crate) struct History {
     large_cost: u64,
     pub(crate) losses: Losses,
     senders: Senders,
+    repeats: Vec<repeats::Repeat>,
     /// A logical clock that orders insertions, evictions and replays. All channels share it.
     pub(super) changes: u64,
     /// Unfinished replays by the `changes` at their start, which is also their id.
@@ -422,6 +424,7 @@ impl History {
         if LARGE.contains(&list) {
             self.large_cost -= cost;
         }
+        self.forget_repeats_of(&old.record);
         let removed_at = self.changes;
         self.pin(old.inserted_at, Pinned { removed_at, cost });
         old.record

@@ -224,6 +224,13 @@ pub enum End {
         /// Number of messages without proof.
         messages: u64,
     },
+    /// It was asked to, and the server has delivered all messages, but may not have stored some.
+    /// A library reports this end in place of [`Done`](Self::Done) after a
+    /// [`NotStored`](super::ClientOutput::NotStored).
+    NotStored {
+        /// Number of messages that may not be stored.
+        messages: u64,
+    },
     /// The server closed the connection for a reason that rules out a retry.
     Refused {
         /// The close code.
@@ -246,6 +253,13 @@ impl fmt::Display for End {
             Self::Assumed { messages } => write!(
                 f,
                 "{messages} messages may be lost: the connection was lost, and the server's history does not contain them"
+            ),
+            Self::NotStored { messages: 1 } => f.write_str(
+                "1 message was delivered, but may not be stored: tell the server's operator before you send it again",
+            ),
+            Self::NotStored { messages } => write!(
+                f,
+                "{messages} messages were delivered, but may not be stored: tell the server's operator before you send them again"
             ),
             Self::Refused { code } => f.write_str(super::close_codes::advice(*code)),
             Self::Unreachable => f.write_str("the server can't be reached: check its address"),

@@ -101,7 +101,7 @@ pub struct ClientOptions {
     /// keeps each message until its report, and sends the message again if the next server lacks it.
     ///
     /// The client waits for reports when it finishes, and when the unreported messages exceed both
-    /// [`queue_bytes`](super::ClientConfig::queue_bytes) and 4 MiB. It stops waiting after 5 s
+    /// [`queue_bytes`](super::ClientConfig::queue_bytes) and 4 MiB. It stops waiting after 30 s
     /// without a report. Only a [`patient`](super::ClientConfig::patient) client that has lost its
     /// connection waits longer. A missing report does not change the [`End`](super::End).
     pub await_stored: bool,

@@ -71,6 +71,13 @@ impl Position {
         &self.channel
     }
 
+    /// Whether the position contains the id of an entry. Only an id shows a server for certain that
+    /// it has lost the channel's history since (V2.3).
+    #[must_use]
+    pub fn has_id(&self) -> bool {
+        !self.reached.origins.is_empty()
+    }
+
     /// Moves the position forward.
     pub fn advance(&mut self, advance: &Advance) {
         self.reached.merge(advance);

@@ -66,10 +66,24 @@ impl Client {
                 }
                 self.handle_replay_facts(frame, gap);
             }
-            (Stage::Entries, Some(Enveloped::Receipt { envelope, accepted })) => {
+            (
+                Stage::Entries,
+                Some(Enveloped::Receipt {
+                    envelope,
+                    accepted,
+                    is_unstored,
+                }),
+            ) => {
                 self.entries.record(&envelope, by_time);
                 self.failed_attempts = 0; // A connection that carries messages has not failed.
                 let written = session.next_to_write;
+                let index = self.entries.index_after(accepted.saturating_sub(1));
+                if is_unstored
+                    && self.options.await_stored
+                    && (self.queue.first()..written).contains(&index)
+                {
+                    self.emit(ClientOutput::NotStored(index..index + 1)); // V7.5
+                }
                 self.confirm_proved(now, self.entries.index_after(accepted).min(written)); // E4.3
                 self.skip(&envelope);
             }

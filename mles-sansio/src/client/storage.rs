@@ -131,7 +131,7 @@ impl Client {
                 .then_some(if lacks_reports && self.config.patient {
                     SERVER_WAIT
                 } else {
-                    REPORT_WAIT
+                    RECONNECT_WAIT
                 }),
             State::Ended => None,
         }
@@ -161,9 +161,11 @@ impl Client {
     }
 }
 
-/// How long a client waits for the next report, if it is finishing or has a backlog.
-const REPORT_WAIT: Duration = Duration::from_secs(5);
-/// How long a patient client waits for its server to return.
+/// How long a client waits for the next report, if it is finishing or has a backlog. A slow disk is no failure.
+const REPORT_WAIT: Duration = Duration::from_secs(30);
+/// How long a client that has delivered everything waits for its server to return.
+const RECONNECT_WAIT: Duration = Duration::from_secs(5);
+/// The same for a patient client.
 const SERVER_WAIT: Duration = Duration::from_secs(60);
 /// A server that crashes after each receipt must not keep a client from ending.
 const RENEWALS_MAX: u8 = 3;

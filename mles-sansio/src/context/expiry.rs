@@ -95,7 +95,10 @@ mod tests {
         let channel = "room".into();
         for input in [
             Input::History(history::Input::Enable(all.into())),
-            Event::Restored { channel, entry }.into(),
+            Input::Restore {
+                channel,
+                record: entry.into(),
+            },
             Event::Timeout.into(),
         ] {
             node.step(now, input).for_each(drop);

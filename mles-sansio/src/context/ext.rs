@@ -64,6 +64,17 @@ impl Context {
         self.retention(group)
     }
 
+    /// Whether a server with a history drops a message, because it is too large and its channel is not kept.
+    pub(crate) fn is_too_large_to_store(&self, group: GroupId, entry: &crate::Entry) -> bool {
+        let is_admitted = |name: &str| self.config.history_admits(name, entry);
+        self.config.history_limit > 0
+            && self
+                .channels
+                .get(group)
+                .is_some_and(|it| !is_admitted(&it.name))
+            && self.retention(group).is_none()
+    }
+
     /// Whether feeds can get the older messages of a channel from the archive.
     pub(crate) fn is_archived_for_feeds(&self, channel: &str) -> bool {
         let retentions = self

@@ -107,7 +107,7 @@ impl Cursor {
 /// The cursor of a message for a reader that gets no notices, and drops no repeats (Z3.7).
 ///
 /// Another server can place a late message only by its date. The server that has given the stamp
-/// needs the message for that, and otherwise repeats what has overtaken it.
+/// needs the message or its loss for that, and otherwise repeats what has overtaken it.
 #[must_use]
 pub fn dated_cursor(cursor: Cursor, channel: &str, id: EntryId, ts: u64) -> Cursor {
     if cursor.run().is_some() && cursor.ts().abs_diff(ts) <= SKEW_MAX {

@@ -262,6 +262,8 @@ pub struct Archived {
     pub stub: Option<Stub>,
     /// Whether messages may be missing before this one.
     pub follows_hole: bool,
+    /// Whether the archive got the same message earlier, under another id. Readers get only that copy (V7.6).
+    pub is_repeat: bool,
     /// The stamp if the message is late, or else 0.
     pub(crate) late_stamp: u64,
 }
@@ -313,6 +315,7 @@ impl From<Record> for Archived {
             record,
             stub: None,
             follows_hole: false,
+            is_repeat: false,
             late_stamp: 0,
         }
     }

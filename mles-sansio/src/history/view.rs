@@ -2,7 +2,7 @@
 //! messages (spec: V4.2, V4.5, V6).
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -304,7 +304,12 @@ impl<A: Queries> View<A> {
             .filter(|record| Position::of(record) < before)
             .peekable();
         // This comes first, because the archive may grow meanwhile.
-        let mut holes = self.unarchived_losses()?;
+        let mut holes = self.unarchived_losses(!held.is_empty())?;
+        let repeats = self.repeats_of_archived(held, floor)?;
+        let from_window = |record: &Record| Archived {
+            is_repeat: repeats.contains(&record.id()),
+            ..record.clone().into()
+        };
         let mut flow = ControlFlow::Continue(());
         if let Some(archive) = &self.archive {
             let held = BTreeSet::from_iter(held.iter().map(|record| record.id()));
@@ -312,7 +317,7 @@ impl<A: Queries> View<A> {
                 let position = Position::of(&message.record);
                 while let Some(record) = in_window.next_if(|record| Position::of(record) > position)
                 {
-                    visit(record.clone().into())?;
+                    visit(from_window(record))?;
                 }
                 // The archive keeps a deleted message until the deletion is stored.
                 match held.contains(&position.id) || self.deleted_at(position.id).is_some() {
@@ -326,10 +331,39 @@ impl<A: Queries> View<A> {
             })?);
         }
         if flow.is_continue() {
-            _ = in_window.try_for_each(|record| visit(record.clone().into()));
+            _ = in_window.try_for_each(|record| visit(from_window(record)));
         }
         holes.retain(|ts| *ts >= floor);
         Ok(holes)
+    }
+
+    /// Those of the window's messages whose other copy only the archive has (V7.6).
+    fn repeats_of_archived(&self, held: &[Record], floor: u64) -> Result<Vec<EntryId>, A::Error> {
+        let by_sent = BTreeMap::from_iter(held.iter().filter_map(|it| Some((it.sent?, it))));
+        let (mut repeats, mut examined) = (Vec::new(), 0);
+        // A query of another server would delay every page.
+        let is_needed =
+            self.window.has_peers && self.coverage != Coverage::Remote && !by_sent.is_empty();
+        if let Some(archive) = self.archive.as_ref().filter(|_| is_needed) {
+            archive.scan_back(Position::END, floor, &mut |row| {
+                let (id, record) = (row.record.id(), &row.record);
+                if let Some(copy) = record.sent.and_then(|sent| by_sent.get(&sent))
+                    && (&copy.uid, &copy.frame) == (&record.uid, &record.frame)
+                    && !row.is_repeat
+                    && self.deleted_at(id).is_none()
+                    && copy.id() != id
+                    && held.iter().all(|it| it.id() != id)
+                {
+                    repeats.push(copy.id());
+                }
+                examined += 1;
+                match examined < held.len() + REPEATED_MAX {
+                    true => ControlFlow::Continue(()),
+                    false => ControlFlow::Break(()),
+                }
+            })?;
+        }
+        Ok(repeats)
     }
 
     /// The window's messages that the archive may lack. For a complete archive, only a hole after its newest message
@@ -339,18 +373,25 @@ impl<A: Queries> View<A> {
         let (Some(archive), Coverage::Complete) = (&self.archive, self.coverage) else {
             return Ok(messages);
         };
-        let mut newest = Position::END;
+        let mut newest = Position::before_time(0);
         let holes = archive.scan_back(Position::END, floor, &mut |message| {
             newest = Position::of(&message.record);
             ControlFlow::Break(())
         })?;
         let last_hole = holes.into_iter().max();
         let newer = &messages[messages.partition_point(|record| Position::of(record) <= newest)..];
-        Ok(&newer[..newer.partition_point(|record| Some(record.ts) <= last_hole)])
+        let mut missed = &newer[..newer.partition_point(|record| Some(record.ts) <= last_hole)];
+        while let [oldest, rest @ ..] = missed
+            && matches!(archive.find(oldest.id())?, Found::Gone { .. })
+        {
+            missed = rest;
+        }
+        Ok(missed)
     }
 
-    /// The times of the window's losses that may not be in the archive.
-    fn unarchived_losses(&self) -> Result<Vec<u64>, A::Error> {
+    /// The times of the window's losses that may not be in the archive. A hole of a complete archive includes
+    /// them, but does not show their places among the messages that the window supplies.
+    fn unarchived_losses(&self, is_window_used: bool) -> Result<Vec<u64>, A::Error> {
         let mut losses = Vec::from_iter(
             self.window
                 .losses
@@ -359,7 +400,14 @@ impl<A: Queries> View<A> {
         );
         losses.extend(&self.window.skips);
         match (&self.archive, self.coverage) {
-            (Some(_), Coverage::Complete) => losses.clear(),
+            (Some(archive), Coverage::Complete) => {
+                for loss in core::mem::take(&mut losses)
+                    .into_iter()
+                    .filter(|_| is_window_used)
+                {
+                    losses.extend((archive.find(loss.id)? == Found::Unknown).then_some(loss));
+                }
+            }
             (Some(archive), Coverage::Remote) => {
                 let unseen = archive.unseen(&Vec::from_iter(losses.iter().map(|loss| loss.id)))?;
                 losses.retain(|loss| unseen.contains(&loss.id));

@@ -66,7 +66,7 @@ impl Node {
         let author_has_token = self.send_envelopes(group, &accepted, sender);
         // The sender is left out (M1.2).
         let except = sender.member().filter(|_| !author_has_token);
-        if accepted.plain_members > usize::from(except.is_some()) {
+        if accepted.plain_members > usize::from(except.is_some()) && !accepted.is_repeat {
             self.cx.out.emit(Output::Broadcast {
                 group,
                 except,
@@ -79,9 +79,11 @@ impl Node {
             let link = sender.link();
             links.mark_ready(cx, group, &record, link, &accepted.dropped); // S1.2
             // Extensions
-            self.bridges.send(cx, group, &record, sender.bridge());
-            self.subscribers.accept(cx, group, &record, link.is_some());
-            self.send_to_observers(group, &record, accepted.stamp, accepted.readers);
+            if !accepted.is_repeat {
+                self.bridges.send(cx, group, &record, sender.bridge());
+                self.subscribers.accept(cx, group, &record, link.is_some());
+                self.send_to_observers(group, &record, accepted.stamp, accepted.readers);
+            }
             self.emit_store(group, record, accepted.stamp, accepted.stored, link);
         }
         self.release_stubs(group, accepted.readers);

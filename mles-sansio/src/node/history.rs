@@ -107,7 +107,12 @@ impl Node {
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
         let message_ts = (!announces(&entry.frame, &entry.uid, channel)).then_some(entry.ts);
+        let mut may_repeat = false;
         if let Some(sent) = message_ts.and(entry.sent) {
+            let known = self
+                .sessions
+                .remembered_number(&self.cx, channel, sent.sender);
+            may_repeat = known >= Some(sent.number.get());
             self.sessions.remember_sent(&self.cx, channel, sent); // E3.5: the window may evict the message.
         }
         let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
@@ -150,18 +155,23 @@ impl Node {
             let stamp = stamp.max(entry.ts).max(previous);
             self.cx.stamps.raise(stamp);
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
-            Some((
-                for_links,
-                channel.store(
-                    entry,
-                    Arrival {
-                        who: None,
-                        stamp,
-                        noticed,
-                    },
-                    config,
-                ),
-            ))
+            let repeat = may_repeat
+                .then(|| channel.history.find_repeat(&entry, stamp))
+                .flatten();
+            let who = None;
+            let dropped = channel.store(
+                entry,
+                Arrival {
+                    who,
+                    stamp,
+                    noticed,
+                },
+                config,
+            );
+            if let Some(repeat) = repeat {
+                channel.history.hide(repeat);
+            }
+            Some((for_links, dropped))
         });
         if let Some(calendar) = &mut self.cx.calendar {
             calendar.has_corrected |= is_raised;

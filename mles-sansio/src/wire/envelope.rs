@@ -90,6 +90,8 @@ pub enum Enveloped {
         envelope: Envelope,
         /// Its number among those of the client.
         accepted: u64,
+        /// Whether the message is too large for the history, and no archive keeps it (V7.5).
+        is_unstored: bool,
     },
     /// A message or an announcement.
     Entry {
@@ -105,8 +107,10 @@ pub enum Enveloped {
 pub fn split(frame: &Frame) -> Option<Enveloped> {
     let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
     let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
-    let names = ["uid", "ts", "at", "sent", "accepted", "gap", "rights"];
-    let [uid, ts, at, sent, accepted, gap, rights] = json::members(line, names).ok()?;
+    let names = [
+        "uid", "ts", "at", "sent", "accepted", "gap", "rights", "stored",
+    ];
+    let [uid, ts, at, sent, accepted, gap, rights, stored] = json::members(line, names).ok()?;
     let Some(at) = at else {
         let (accepted, gap) = (accepted?.into_number()?, gap == Some(Value::Bool(true)));
         let rights = match rights.and_then(Value::into_string).as_deref() {
@@ -123,7 +127,12 @@ pub fn split(frame: &Frame) -> Option<Enveloped> {
     let envelope = Envelope::from_fields([uid, ts, Some(at), sent])?;
     if let Some(accepted) = accepted {
         let accepted = accepted.into_number()?;
-        return Some(Enveloped::Receipt { envelope, accepted });
+        let is_unstored = stored == Some(Value::Bool(false));
+        return Some(Enveloped::Receipt {
+            envelope,
+            accepted,
+            is_unstored,
+        });
     }
     let (kind, payload) = (frame.kind, frame.payload.slice(end + 1..));
     let frame = Frame { kind, payload };
@@ -172,6 +181,12 @@ pub(crate) fn receipt(record: &Record, accepted: u64) -> Frame {
     let accepted = Digits::decimal(accepted);
     let rest = [br#","accepted":"#, accepted.as_bytes(), b"}\n"];
     Frame::text(with_common_fields(record, rest))
+}
+
+/// The receipt for a message that only the present members get (V7.5).
+pub(crate) fn unstored_receipt(record: &Record, accepted: u64) -> Frame {
+    let rest = format!(",\"accepted\":{accepted},\"stored\":false}}\n");
+    Frame::text(with_common_fields(record, [rest.as_bytes()]))
 }
 
 /// The answer to `sent` in a header (E3.2, E2.2). `more` has further fields, each after a comma.

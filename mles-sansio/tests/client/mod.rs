@@ -6,7 +6,6 @@ mod history;
 mod liveness;
 mod own_messages;
 mod position;
-mod released;
 mod replay;
 mod step;
 mod storage;

@@ -1,4 +1,4 @@
-//! The inputs and outputs that only `Client::step` has. The other tests use its older forms.
+//! The inputs and outputs of `Client::step`.
 
 use std::time::Duration;
 

@@ -121,12 +121,12 @@ impl Sender {
 
 /// V7.3
 #[test]
-fn a_finishing_client_waits_five_seconds_for_each_report() {
+fn a_finishing_client_waits_thirty_seconds_for_each_report() {
     let mut sender = Sender::new(config(), true);
     sender.step(ClientEvent::Finish);
-    sender.wait(4);
+    sender.wait(29);
     sender.report("unstored", 1);
-    sender.wait(4);
+    sender.wait(29);
     assert_eq!(sender.log(), "NotStored(0..1)");
 
     let mut in_time = sender.clone();
@@ -148,6 +148,19 @@ fn a_server_without_reports_causes_no_wait_and_no_warning() {
     sender.step(ClientEvent::Finish);
     sender.closed(Goodbye::Close(1000));
     assert_eq!(sender.log(), "close, Done");
+}
+
+/// V7.5
+#[test]
+fn a_receipt_can_say_that_its_message_is_not_stored() {
+    let mut sender = Sender::new(config(), false);
+    sender.send("large");
+    let receipt =
+        json!({"uid": "alice", "ts": 1, "at": "000000000001.3", "accepted": 3, "stored": false});
+    sender.receive(format!("{receipt}\n"));
+    sender.send("d");
+    sender.receipt(4);
+    assert_eq!(sender.log(), "> l, NotStored(2..3), > d");
 }
 
 /// V7.3
@@ -265,7 +278,7 @@ fn a_backlog_pauses_the_sender_only_while_reports_arrive() {
     sender.report("stored", 4);
     assert_eq!(sender.log(), "Stored(0..4), Room");
     assert_eq!(fill(&mut sender, [5, 6]), "> x, > x, Full");
-    sender.wait(5);
+    sender.wait(30);
     assert_eq!(sender.log(), "NotStored(4..6), Room");
     assert_eq!(fill(&mut sender, [7, 8]), "> x, > x, NotStored(6..8), > y");
 }

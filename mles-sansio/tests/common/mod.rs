@@ -46,7 +46,7 @@ impl World {
         self.node.step(self.now, input).collect()
     }
 
-    pub(crate) fn event(&mut self, event: Event) -> Vec<Output> {
+    pub(crate) fn event(&mut self, event: impl Into<Input>) -> Vec<Output> {
         self.step(event)
     }
 
@@ -142,14 +142,39 @@ pub(crate) fn open_peering_with(change: impl FnOnce(&mut Config)) -> Config {
     config
 }
 
-/// An output as a line of a log or a scenario file. Only the older type has such a form.
+/// An output as a line of a log or a scenario file.
 pub(crate) fn describe(output: &Output) -> String {
-    match mles_sansio::Action::try_from(output.clone()) {
-        Ok(action) => action.to_string(),
-        Err(Output::Store {
+    match output {
+        Output::Send { conn, frames } => format!("send {conn}: {frames}"),
+        Output::Broadcast {
+            group,
+            except,
+            frames,
+        } => {
+            let except = except.map(|conn| format!(" except {conn}"));
+            format!(
+                "broadcast g{}{}: {frames}",
+                group.0,
+                except.unwrap_or_default()
+            )
+        }
+        Output::Replay { conn, frames } => {
+            let lines = String::from_iter(frames.iter().map(|frame| format!("\n  | {frame}")));
+            format!("replay {conn}, {} frames:{lines}", frames.len())
+        }
+        Output::Join { conn, group } => format!("join {conn} g{}", group.0),
+        Output::Leave { conn, group } => format!("leave {conn} g{}", group.0),
+        Output::Resume { conn, .. } => format!("resume {conn}"),
+        Output::Ping { conn } => format!("ping {conn}"),
+        Output::Discard { conn } => format!("discard {conn}"),
+        Output::Close { conn, why } => format!("close {conn}: {} {}", why.code(), why.reason()),
+        Output::Store {
             channel, record, ..
-        }) => format!("store {channel}: {}", record.entry),
-        Err(other) => format!("{other:?}"),
+        } => format!("store {channel}: {}", record.entry),
+        Output::Dial { peer } => format!("dial {peer}"),
+        Output::DialBridge { bridge, dial } => format!("{dial} to {bridge}"),
+        Output::Notice(notice) => format!("notice {notice}"),
+        other => format!("{other:?}"),
     }
 }
 
@@ -261,7 +286,7 @@ pub(crate) fn close_frame(conn: u64) -> Event {
 }
 
 /// A restored entry of another origin.
-pub(crate) fn restored(channel: &str, uid: &str, seq: u64, ts: u64) -> Event {
+pub(crate) fn restored(channel: &str, uid: &str, seq: u64, ts: u64) -> Input {
     let entry = Entry {
         origin: NodeId(1),
         seq,
@@ -270,7 +295,10 @@ pub(crate) fn restored(channel: &str, uid: &str, seq: u64, ts: u64) -> Event {
         frame: Frame::text("hello"),
     };
     let channel = channel.into();
-    Event::Restored { channel, entry }
+    Input::Restore {
+        channel,
+        record: entry.into(),
+    }
 }
 
 /// The cases of a file in `spec/vectors`.

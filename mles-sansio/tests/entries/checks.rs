@@ -148,14 +148,26 @@ impl Run {
                 let confirms = accepted > self.users[user].client.accepted();
                 return self.note("K confirms messages", confirms);
             }
-            Some(Enveloped::Receipt { envelope, accepted }) => (envelope.id, Some(accepted)),
+            Some(Enveloped::Receipt {
+                envelope, accepted, ..
+            }) => (envelope.id, Some(accepted)),
             Some(Enveloped::Entry { envelope, .. }) => (envelope.id, None),
         };
         let last = conn.numbers.insert(id.server, id.number).unwrap_or(0);
         let highest = view.arrived.entry(id.server).or_default();
         let passed = (*highest + 1..id.number).map(|number| EntryId { number, ..id });
         let available = conn.available.as_ref().unwrap();
-        let (skipped, lacked): (Vec<_>, Vec<_>) = passed.partition(|it| available.contains(it));
+        // V7.6: the server shows only one of the copies that it has.
+        let entries = &self.oracle.entries;
+        let has_copy = |id: &EntryId| {
+            let text = message(&entries[id].frame);
+            let is_copy = |other: &EntryId| {
+                other.server != id.server && message(&entries[other].frame) == text
+            };
+            text.is_some() && entries.keys().any(is_copy)
+        };
+        let (mut skipped, lacked): (Vec<_>, Vec<_>) = passed.partition(|it| available.contains(it));
+        skipped.retain(|id| !has_copy(id));
         view.excused.extend(lacked);
         let is_new = id.number > *highest;
         *highest = id.number.max(*highest);

@@ -134,7 +134,7 @@ fn receipts_of_the_wait_have_their_place_in_the_replay() {
 fn a_replay_has_the_entries_of_a_server_in_the_order_of_their_numbers() {
     let mut net = single(10);
     for (seq, ts) in [(1, 300), (2, 100), (3, 200)] {
-        net.event(0, restored("c", "bob", seq, ts));
+        net.step(0, restored("c", "bob", seq, ts));
     }
     let alice = join(&mut net, 0, "alice", "");
     net.deliver_all();

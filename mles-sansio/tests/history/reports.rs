@@ -1,10 +1,10 @@
 //! Storage reports (spec: V7).
 
 use mles_sansio::ConnId;
-use mles_sansio::history::{Input, Output};
+use mles_sansio::history::{Input, Output, Retention};
 use serde_json::json;
 
-use super::harness::Server;
+use super::harness::{Server, config};
 use super::store::ROOM;
 use crate::common::{lost, text};
 
@@ -52,6 +52,30 @@ fn each_report_covers_the_messages_after_the_previous_one() {
         .history_outputs()
         .filter(|output| matches!(output, Output::Commit(_)));
     assert_eq!(requests.count(), 2);
+}
+
+/// V7.5
+#[test]
+fn a_receipt_says_that_a_message_is_too_large_for_the_history() {
+    for (limit, keep, is_marked) in [
+        (9, Retention::Off, true),
+        (9, Retention::Forever, false),
+        (0, Retention::Off, false),
+    ] {
+        let mut config = config(limit);
+        config.history_channel_bytes = 4096;
+        let mut server = Server::with(config, keep);
+        let sender = server.join(json!({"stored": true}));
+        server.step(text(sender, "small"));
+        server.step(text(sender, &"x".repeat(5000)));
+        let marked = server.envelopes_with(sender, "stored");
+        let marked = Vec::from_iter(marked.iter().map(|it| (&it["accepted"], &it["stored"])));
+        let expected = is_marked.then_some((json!(2), json!(false)));
+        assert_eq!(
+            marked,
+            Vec::from_iter(expected.iter().map(|(number, flag)| (number, flag)))
+        );
+    }
 }
 
 /// V7.4

@@ -344,3 +344,15 @@ fn a_dated_cursor_is_exact_on_its_server_and_a_date_on_another() {
     forward(&mut other, &[record(C, 1, 1_300_000), late, newer]);
     assert_eq!(resume(&mut other, &dated).0, "a1");
 }
+
+/// Z3.7
+#[test]
+fn a_dated_cursor_stays_exact_after_the_window_has_evicted_its_message() {
+    let [_, late] = messages();
+    let mut server = start(1);
+    let cursor = forward(&mut server, &messages()).remove(1);
+    let cursor = Cursor::parse(cursor.as_str().unwrap()).unwrap();
+    let dated = json!(dated_cursor(cursor, ROOM, late.id(), late.ts).to_string());
+    assert_eq!(server.window(), "a1");
+    assert_eq!(resume(&mut server, &dated).0, "");
+}

@@ -157,19 +157,21 @@ fn a_store_can_follow_a_correction() {
     let history =
         |node: &Linked| -> Vec<Entry> { node.world.node.history("room").cloned().collect() };
     let mut stored = history(&node);
-    // The older form of `step` reports corrections separately.
-    let now = node.world.now;
-    let event = text(2, &join(B, "room", &[]));
-    node.world.node.handle(now, event).for_each(drop);
-    let corrections = node.world.node.date_corrections();
+    let corrections_of = |outputs: Vec<Output>| {
+        let corrections = outputs.into_iter().filter_map(|output| match output {
+            Output::CorrectDates(correction) => Some(correction),
+            _ => None,
+        });
+        Vec::from_iter(corrections)
+    };
+    let corrections = corrections_of(node.world.step(text(2, &join(B, "room", &[]))));
     assert_eq!(corrections.len(), 1);
     for entry in &mut stored {
         entry.ts = corrections[0].apply(entry.ts);
     }
     stored.sort_by_key(Entry::order);
     assert_eq!((&*corrections[0].channel, stored), ("room", history(&node)));
-    node.world.node.handle(now, text(1, "next")).for_each(drop);
-    assert_eq!(node.world.node.date_corrections(), []);
+    assert_eq!(corrections_of(node.world.step(text(1, "next"))), []);
 }
 
 #[test]

@@ -109,7 +109,7 @@ impl Linked {
     }
 
     /// Handles an event. Links report each batch as written, so all batches follow.
-    pub(crate) fn event(&mut self, event: Event) -> Vec<Output> {
+    pub(crate) fn event(&mut self, event: impl Into<mles_sansio::Input>) -> Vec<Output> {
         let outputs = self.world.event(event);
         self.respond(outputs)
     }

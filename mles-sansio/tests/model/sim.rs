@@ -195,8 +195,17 @@ impl Sim {
                     uid: format!("u{uid}").into(),
                     frame: frame.clone(),
                 };
-                let channel = format!("c{channel}").into();
-                self.event(Event::Restored { channel, entry });
+                let pair = (entry.uid.to_string(), format!("c{channel}"));
+                let name = format!("restored c{channel} {entry}");
+                let input = mles_sansio::Input::Restore {
+                    channel: pair.1.as_str().into(),
+                    record: entry.into(),
+                };
+                self.call(
+                    name,
+                    |node, now| node.step(now, input).collect(),
+                    |model| model.restore(&pair, ts, frame.clone()),
+                );
             }
             Step::Date { jump } => {
                 self.model.unix = self.model.unix.saturating_add_signed(*jump);
@@ -318,10 +327,6 @@ impl Sim {
             Event::Drained { conn } => model.drained(conn.0),
             Event::Replayed { conn } => model.replayed(conn.0),
             Event::Timeout => model.tick(),
-            Event::Restored { channel, entry } => {
-                let pair = (entry.uid.to_string(), channel.to_string());
-                model.restore(&pair, entry.ts, entry.frame);
-            }
             Event::Peers { .. } | Event::DialFailed { .. } | Event::BridgeFailed { .. } => {
                 panic!("not here")
             }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
-use mles_sansio::push::{Cause, Effect, Input, Output, Services, Stored, Subscription};
+use mles_sansio::push::{Cause, Input, Output, Services, Stored, Subscription};
 use mles_sansio::{Config, Event, Key, auth};
 use serde_json::{Value, json};
 
@@ -253,34 +253,6 @@ fn a_follow_up_comes_within_an_hour_and_before_the_next_visit() {
         assert!(matches!(outputs, [Output::Notify(it)] if it.is_follow_up == expected));
         host.event(close_frame(bob));
     }
-}
-
-#[test]
-fn the_released_methods_report_effects() {
-    let mut host = Host::new();
-    host.subscribe("alice", "", "phone");
-    let phone = host.stored[0].clone();
-    let mut world = World::new(Config::default());
-    let services = Services::new(vec!["push.example".into()]);
-    let actions = world.node.enable_push(world.now, services, host.stored);
-    assert_eq!(actions.count(), 0);
-    assert_eq!(
-        world.node.push_effects(),
-        [Effect::Subscribed(phone.clone())]
-    );
-    world.enter(1, "bob", "room");
-    world.node.handle(world.now, Event::Timeout).for_each(drop);
-    assert_eq!(world.node.push_effects(), []);
-    world
-        .node
-        .handle(world.now, text(1, "hello"))
-        .for_each(drop);
-    assert!(matches!(world.node.push_effects(), [Effect::Notify(it)] if it.subscription == phone));
-    world
-        .node
-        .forget_device(world.now, &phone.endpoint)
-        .for_each(drop);
-    assert_eq!(world.node.push_effects(), [Effect::Unsubscribed(phone)]);
 }
 
 #[test]

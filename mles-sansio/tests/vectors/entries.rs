@@ -79,7 +79,9 @@ fn split(frame: &Frame) -> Value {
         Some(Enveloped::Answer { accepted, gap, .. }) => {
             json!({"is": "answer", "accepted": accepted, "gap": gap})
         }
-        Some(Enveloped::Receipt { envelope, accepted }) => {
+        Some(Enveloped::Receipt {
+            envelope, accepted, ..
+        }) => {
             let mut parts = of("receipt", &envelope);
             parts["accepted"] = json!(accepted);
             parts

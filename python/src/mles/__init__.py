@@ -5,7 +5,7 @@ The functions of this module block. `mles.aio` offers the same functions for asy
 
 from ._alerts import Alert, Priority, alert
 from ._blocking import Client, Feed, connect, feed, publish
-from ._errors import Refused, Unconfirmed
+from ._errors import NotStored, Refused, Unconfirmed
 from ._message import Age, Message
 from ._status import Status
 
@@ -22,6 +22,7 @@ __all__ = [
     "Client",
     "Feed",
     "Message",
+    "NotStored",
     "Priority",
     "Refused",
     "Status",

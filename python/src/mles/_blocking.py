@@ -35,8 +35,8 @@ class _Reader(Generic[_A]):
     def close(self) -> None:
         """Disconnects. Calls that are waiting in other threads raise an error, and iteration ends.
 
-        On a channel with an archive, a client first waits until its accepted messages are stored. After
-        five seconds without progress, it logs a warning instead.
+        On a channel with an archive, a client first waits until its accepted messages are stored.
+        Raises NotStored if a message of this client was delivered, but may not be stored.
         """
         self._background.clean_up(self._inner.close)
 
@@ -52,8 +52,8 @@ class _Reader(Generic[_A]):
     def __enter__(self: _R) -> _R:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+    def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        self._background.clean_up(lambda: self._inner._driver.finish(error))
 
     def __repr__(self) -> str:
         return repr(self._inner).replace(".aio", "", 1)
@@ -186,7 +186,7 @@ def publish(
     If the name is in use, for example by another call, this call waits for it for up to 30 seconds.
     `timeout` limits connecting and sending together, and restarts while a large message is making
     progress. The other arguments are those of `connect`, and the result and the errors are
-    those of `Client.send`.
+    those of `Client.send` and `Client.close`.
     """
     return run_once(
         lambda: aio.publish(

@@ -9,11 +9,13 @@ import logging
 import math
 import os
 import ssl
+import sys
 import time
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
+from typing import Any
 from urllib.parse import urlsplit
 
 from websockets.exceptions import ConnectionClosed, WebSocketException
@@ -22,7 +24,7 @@ from websockets.protocol import State
 from ._background import Loop, background
 from ._backoff import MAX_SECONDS
 from ._callbacks import Callbacks
-from ._errors import Refused, Unconfirmed, Violation
+from ._errors import NotStored, Refused, Unconfirmed, Violation
 from ._message import Message
 from ._options import Options
 from ._outbox import Result
@@ -30,19 +32,22 @@ from ._protocol import Protocol, describe_close
 from ._sent import SentRuns
 from ._socket import Socket, describe, open_socket, retry_after
 from ._status import Status
-from ._storage import is_own_warning, warn_of_unstored
+from ._storage import describe_unstored, is_own_warning, warn_of_unstored
 
 # The client reads no further messages while this much is unread.
 INBOX_MESSAGES = 10_000
 INBOX_SIZE = 32 * 2**20
-REPORT_SECONDS = 5.0  # How long a closing client waits for the next storage report.
+REPORT_SECONDS = 30.0  # How long a closing client waits for the next storage report.
+OFFLINE_SECONDS = 5.0  # Without a connection, after which that wait ends early.
 _CLOSING_RETRY_SECONDS = 0.8  # The longest backoff during that wait. A shorter one could violate X2.3.
 _JOIN_SECONDS = 90.0  # A server may wait 60 s for its archive (V4.3).
 _NORMAL_CLOSURE = 1000
 
 _log = logging.getLogger("mles")
 _in_background: set["Driver"] = set()
+_unraised: dict["Driver", int] = {}  # The unstored messages that no NotStored has reported.
 if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_unraised.clear)
     os.register_at_fork(after_in_child=_in_background.clear)
 
 
@@ -115,6 +120,16 @@ class Driver:
                 self._task.cancel()
             await asyncio.wait([self._task])
 
+    async def finish(self, cause: BaseException | None = None, timeout: float | None = None) -> None:
+        """Closes, and raises NotStored once. An error that is the `cause` of closing takes precedence."""
+        try:
+            await self.close(timeout)
+        finally:
+            count = _unraised.pop(self, 0)
+        is_failing = cause is not None and not (isinstance(cause, SystemExit) and not cause.code)
+        if count and not is_failing:
+            raise NotStored(describe_unstored(self._host, count), count)
+
     async def await_reports(self, timeout: float = math.inf) -> None:
         """Waits only for the messages that are accepted by now, because a daemon thread may never stop sending."""
         reports = self.protocol.outbox.reports
@@ -128,15 +143,24 @@ class Driver:
         """The first lost connection restarts the wait, which leaves time to send the messages again."""
         reports = self.protocol.outbox.reports
         first, lost = reports.first_awaited, self._lost_connections
+        now = asyncio.get_running_loop().time
+        limit = now() + deadline - time.monotonic()
+        end, may_restart = now() + REPORT_SECONDS, True
 
-        def patience() -> float:
-            return min(REPORT_SECONDS, deadline - time.monotonic())
+        def state() -> tuple[float, bool]:
+            return reports.first_awaited, self.protocol.is_joined
 
-        await self._until(lambda: reports.first_awaited != first or self._lost_connections != lost, patience())
-        if self._lost_connections != lost:
-            await self._until(lambda: reports.first_awaited != first, patience())
-        if reports.first_awaited == first:
-            self._give_up_reports()
+        async def changes(timeout: float) -> bool:
+            before = state()
+            await self._until(lambda: state() != before, timeout)
+            return state() != before
+
+        while reports.first_awaited == first:
+            if may_restart and self._lost_connections != lost:
+                end, may_restart = now() + REPORT_SECONDS, False
+            left = min(end, limit) - now()
+            if not await changes(left if self.protocol.is_joined else min(left, OFFLINE_SECONDS)):
+                self._give_up_reports()
 
     async def send(self, data: str | bytes, timeout: float | None, began: float | None = None) -> str | None:
         began = began or time.monotonic()
@@ -228,6 +252,7 @@ class Driver:
         reports = self.protocol.outbox.reports
         count, reports.unstored = reports.unstored, 0
         if count:
+            _unraised[self] = _unraised.get(self, 0) + count
             self._callbacks.call(partial(warn_of_unstored, self._host, count))
 
     def _notify(self) -> None:
@@ -414,9 +439,29 @@ class Driver:
         self._problem = "the client fetches the messages for which it had no room"
 
 
+class _FailingStream:
+    """Python exits with status 120 if its last flush of `sys.stderr` fails.
+
+    An `atexit` function has no other way to fail, except `os._exit`, which would skip the program's own cleanup.
+    """
+
+    def __init__(self, stream: Any) -> None:
+        self._stream = stream
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+    def flush(self) -> None:
+        self._stream.flush()
+        if _unraised and sys.is_finalizing():
+            raise OSError("a message may not be stored")
+
+
 @atexit.register
 def _await_reports_at_exit() -> None:
     """For blocking clients that were not closed. They stay open, because a later `atexit` function may use them."""
     waiting = [driver for driver in _in_background.copy() if driver.protocol.outbox.reports.are_awaited]
     if waiting:
         background().run(lambda: asyncio.gather(*(driver.await_reports() for driver in waiting)))
+    if _unraised and sys.stderr is not None:
+        sys.stderr = _FailingStream(sys.stderr)

@@ -22,6 +22,8 @@ class Entry:
     accepted: int | None
     """Only a receipt has this field."""
     payload: str | bytes
+    is_unstored: bool = False
+    """Whether a receipt says that its message is too large for the history (V7.5)."""
 
     @property
     def id(self) -> str:
@@ -54,7 +56,8 @@ def split(frame: str | bytes) -> tuple[dict[str, Any], Entry | None]:
     found = ID.fullmatch(fields["at"]) if isinstance(fields["at"], str) else None
     if not isinstance(uid, str) or ts is None or found is None or not 0 < int(found[2]) < 2**53:
         raise Violation("an envelope has no valid sender, time or id")
-    return fields, Entry(uid, ts, found[1], int(found[2]), sent if isinstance(sent, str) else None, accepted, payload)
+    sent = sent if isinstance(sent, str) else None
+    return fields, Entry(uid, ts, found[1], int(found[2]), sent, accepted, payload, fields.get("stored") is False)
 
 
 def is_announcement(payload: str | bytes, channel: str, uid: str | None) -> bool:

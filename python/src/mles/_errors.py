@@ -20,5 +20,18 @@ class Unconfirmed(Exception):
     __module__ = "mles"
 
 
+class NotStored(Exception):
+    """Messages were delivered, but the server may not have stored them. Don't send them again.
+
+    `count` is the number of these messages.
+    """
+
+    __module__ = "mles"
+
+    def __init__(self, text: str, count: int = 1) -> None:
+        super().__init__(text)
+        self.count = count
+
+
 class Violation(Exception):
     """The server has sent a frame that the protocol does not allow. Users never see this exception."""

@@ -86,10 +86,10 @@ class Outbox:
             self.sent, self._kept_size = accepted, 0
         self._to_write = self._unconfirmed.copy()
 
-    def receipt(self, accepted: int, entry_id: str, now: float) -> bool:
+    def receipt(self, accepted: int, entry_id: str, now: float, is_unstored: bool = False) -> bool:
         """Returns whether the receipt confirms a further message."""
         before = self.sent
-        self._confirm(accepted, now)
+        self._confirm(accepted, now, is_unstored)
         if message := self._without_id.pop(accepted, None):
             message.settle(entry_id)
         return self.sent > before
@@ -137,12 +137,14 @@ class Outbox:
         self._unconfirmed = deque(message for message in self._unconfirmed if message.is_accepted)
         self._to_write = deque(message for message in self._to_write if message.is_accepted)
 
-    def _confirm(self, accepted: int, now: float) -> None:
+    def _confirm(self, accepted: int, now: float, is_unstored: bool = False) -> None:
         self._forget_stored(now)
         while self.sent < accepted and self._unconfirmed and self._unconfirmed[0].is_written:
             message = self._unconfirmed.popleft()
             self.sent += 1
-            if not message.is_accepted:
+            if not message.is_accepted and is_unstored and self.sent == accepted:
+                self.reports.unstored += not message.is_quiet
+            elif not message.is_accepted:
                 self.reports.expect(self.sent, message.is_quiet)
             message.is_accepted = True
             self._kept_size += message.size + _MESSAGE_OVERHEAD

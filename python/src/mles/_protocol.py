@@ -356,7 +356,7 @@ class Protocol:
             return None
         fields, entry = split(frame)
         if entry is not None and entry.accepted is not None:
-            session.has_progress |= self.outbox.receipt(entry.accepted, entry.id, self._monotonic())
+            session.has_progress |= self.outbox.receipt(entry.accepted, entry.id, self._monotonic(), entry.is_unstored)
         if entry is None:
             self._has_gap |= fields.get("gap") is True
             if isinstance(fields.get("state"), str):

@@ -65,11 +65,15 @@ class Reports:
                 self.unstored += 1
 
 
-def warn_of_unstored(host: str, count: int) -> None:
+def describe_unstored(host: str, count: int) -> str:
     subject = "1 message was" if count == 1 else f"{count} messages were"
+    return f"{host}: {subject} {_WARNING}"
+
+
+def warn_of_unstored(host: str, count: int) -> None:
     token = _is_warning.set(True)
     try:
-        logging.getLogger("mles").warning("%s: %s %s", host, subject, _WARNING)
+        logging.getLogger("mles").warning("%s", describe_unstored(host, count))
     finally:
         _is_warning.reset(token)
 

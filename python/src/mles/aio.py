@@ -37,10 +37,10 @@ class _Reader:
     async def close(self) -> None:
         """Disconnects. Calls that are still waiting raise an error, and iteration ends.
 
-        On a channel with an archive, a client first waits until its accepted messages are stored. After
-        five seconds without progress, it logs a warning instead.
+        On a channel with an archive, a client first waits until its accepted messages are stored.
+        Raises NotStored if a message of this client was delivered, but may not be stored.
         """
-        await self._driver.close()
+        await self._driver.finish()
 
     def __aiter__(self: _R) -> _R:
         return self
@@ -56,8 +56,8 @@ class _Reader:
     async def __aenter__(self: _R) -> _R:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        await self.close()
+    async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        await self._driver.finish(error)
 
     def __repr__(self) -> str:
         return f"<mles.aio.{type(self).__name__} {self._driver.protocol.options.channel!r}>"
@@ -116,8 +116,8 @@ class Connecting(Generic[_R]):
         await self._reader._driver.start()
         return self._reader
 
-    async def __aexit__(self, *_: object) -> None:
-        await self._reader.close()
+    async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        await self._reader._driver.finish(error)
 
 
 def connect(
@@ -178,6 +178,9 @@ async def publish(
     driver = Driver(replace(options, waits_for_name=True), ssl, retry)
     await driver.start(timeout)
     try:
-        return await driver.send(data, timeout, began)
-    finally:
-        await driver.close(driver.time_left(timeout, began))
+        message_id = await driver.send(data, timeout, began)
+    except BaseException as error:
+        await driver.finish(error, driver.time_left(timeout, began))
+        raise
+    await driver.finish(None, driver.time_left(timeout, began))
+    return message_id

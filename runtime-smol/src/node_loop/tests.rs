@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use mles_connection::groups::conn_id;
-use mles_connection::socket::TcpSocket;
 use mles_sansio::{Role, Seed, Source, history};
 use mles_server::Node;
 use mles_server::SideEffect;
-use mles_server::config::Config;
+use mles_server::config::Settings;
 use mles_server::history::Recorder;
-use mles_server::program::startup::Startup;
 
 use super::*;
 
@@ -17,16 +15,17 @@ use super::*;
 #[test]
 fn constant_events_do_not_stop_the_clock() {
     let args = ["mles", "--port", "0"].map(Into::into).into_iter();
-    let config = Config::load(args, &|_| None, &|_| Vec::new()).unwrap();
-    let io = Tasks::<TcpSocket<()>>::new(0, &config);
-    let meter = Startup::new(config.clone()).unwrap().meter;
+    let config = Settings::load(args, &|_| None, &|_| Vec::new())
+        .unwrap()
+        .config;
+    let io = Tasks::new(0, &config);
     let settings = mles_sansio::Config {
         header_timeout: Duration::from_millis(1),
-        ..config.node().unwrap()
+        ..Default::default()
     };
     let mut node = Node::new(settings, &Seed([0; 32]));
     let (mut history, ignore) = (Recorder::default(), |_: SideEffect| {});
-    let mut driver = Driver::new(&mut node, &mut history, &meter, &ignore);
+    let mut driver = Driver::new(&mut node, &mut history, &ignore);
     let handovers = [Arc::new(Handover::<()>::default())];
     let (clock, stopping) = (Clock::new(), AtomicBool::new(false));
     let conn = conn_id(1, 1, 0);
@@ -64,8 +63,10 @@ fn constant_events_do_not_stop_the_clock() {
 #[test]
 fn a_pause_goes_to_the_thread_of_its_session() {
     let args = ["mles", "--port", "0"].map(Into::into).into_iter();
-    let config = Config::load(args, &|_| None, &|_| Vec::new()).unwrap();
-    let io = Tasks::<TcpSocket<()>>::new(0, &config);
+    let config = Settings::load(args, &|_| None, &|_| Vec::new())
+        .unwrap()
+        .config;
+    let io = Tasks::new(0, &config);
     let handovers = [(); 2].map(|()| Arc::new(Handover::<()>::default()));
     let mut threads = Threads::new(&io, &handovers);
     let [own, first, second] = [0, 1, 2].map(|thread| conn_id(1, thread, 0));

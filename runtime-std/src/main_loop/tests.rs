@@ -13,9 +13,8 @@ use mles_connection::pending::Policy;
 use mles_connection::transport::Tls;
 use mles_sansio::{Role, Seed, Source};
 use mles_server::Node;
-use mles_server::config::Config;
+use mles_server::config::{Config, Settings};
 use mles_server::history::Recorder;
-use mles_server::observe::metrics::Meter;
 use mles_server::{Message, SideEffect};
 
 use super::*;
@@ -32,15 +31,16 @@ fn main_loop(config: &Config) -> MainLoop {
 }
 
 /// Runs the loop until it ends.
-fn run(main_loop: MainLoop, config: &Config) {
-    let meter = Meter::new(&main_loop.admission, config);
-    let mut node = Node::new(config.node().unwrap(), &Seed([0; 32]));
+fn run(main_loop: MainLoop) {
+    let mut node = Node::new(Default::default(), &Seed([0; 32]));
     let (mut history, ignore) = (Recorder::default(), |_: SideEffect| {});
-    main_loop.run(Driver::new(&mut node, &mut history, &meter, &ignore));
+    main_loop.run(Driver::new(&mut node, &mut history, &ignore));
 }
 
 fn config() -> Config {
-    Config::load(["mles".into()].into_iter(), &|_| None, &|_| Vec::new()).unwrap()
+    Settings::load(["mles".into()].into_iter(), &|_| None, &|_| Vec::new())
+        .unwrap()
+        .config
 }
 
 /// A connection with an open WebSocket and without TLS, and its client.
@@ -87,7 +87,7 @@ fn sessions_opened_during_shutdown_are_closed() {
     main_loop.inbox.send(Event::Shutdown);
     main_loop.inbox.send(session);
     let client = closed(client);
-    run(main_loop, &config);
+    run(main_loop);
     assert_eq!(client.join().unwrap(), 1012);
 }
 
@@ -108,6 +108,6 @@ fn shutdown_waits_for_admitted_connections() {
         inbox.send(session);
         closed(client).join().unwrap()
     });
-    run(main_loop, &config);
+    run(main_loop);
     assert_eq!(late.join().unwrap(), 1012);
 }

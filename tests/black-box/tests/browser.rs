@@ -23,17 +23,17 @@ mod private;
 mod problems;
 mod proxy;
 mod reading;
-mod released;
 mod replica;
 mod replies;
 mod storage_reports;
+mod stored;
 mod user;
 
 use self::{
     alerts::*, archive::*, channels::*, charts::*, conversation::*, dashboard::*, deletion::*,
     device_copy::*, devices::*, images::*, invitations::*, joining::*, key_changes::*, media::*,
     offline_start::*, outages::*, phone::*, pictures::*, private::*, problems::*, reading::*,
-    released::*, replica::*, replies::*, storage_reports::*,
+    replica::*, replies::*, storage_reports::*, stored::*,
 };
 
 black_box::suite! {

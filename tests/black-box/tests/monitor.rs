@@ -4,12 +4,13 @@ use std::io::{Read, Write};
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use black_box::{Binary, DEADLINE, Server, Signal, request, session_request, suite, tcp};
+use black_box::{Binary, DEADLINE, Server, Signal, Site, request, session_request, suite, tcp};
 
 suite! {
     a_line_of_numbers,
     numbers_to_the_end,
     metrics,
+    the_series_of_dashboards_keep_their_names,
     metrics_for_others,
     #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     metrics_do_no_harm,
@@ -119,6 +120,24 @@ fn metrics(binary: &Binary) {
 
     assert_eq!(server.ask_metrics("GET /healthz").status, 404);
     assert_eq!(server.ask_metrics("GET metrics").status, 400);
+}
+
+fn the_series_of_dashboards_keep_their_names(binary: &Binary) {
+    let bridged = Site::new();
+    let options = format!(
+        "MLES_PEER_KEY=secret --metrics 0 --bridge wss://{}",
+        bridged.host()
+    );
+    let response = Server::start(binary, &options).ask_metrics("GET /metrics");
+
+    let is_missing = |series: &&str| {
+        let lines = response.text().lines();
+        let mut rests = lines.filter_map(|line| line.strip_prefix(series));
+        !rests.any(|rest| rest.starts_with([' ', '{']))
+    };
+    let listed = include_str!("monitor/series.txt").lines();
+    let series = listed.filter(|line| !line.starts_with('#'));
+    assert_eq!(Vec::from_iter(series.filter(is_missing)), [""; 0]);
 }
 
 fn metrics_for_others(binary: &Binary) {

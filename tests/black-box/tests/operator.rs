@@ -17,8 +17,9 @@ black_box::once!(
     an_invitation_warns_if_the_server_does_not_use_it,
     the_list_of_keys_shows_their_state_and_no_secret,
     every_command_finds_the_server_by_its_settings,
-    other_settings_with_the_same_port_reach_no_server,
+    a_command_reaches_no_other_server_than_the_named_one,
     the_check_covers_the_file_of_the_setup,
+    messages_expire_only_if_the_operator_has_chosen_an_age,
 );
 
 /// A user's home directory after `mles setup`.
@@ -248,14 +249,41 @@ fn every_command_finds_the_server_by_its_settings(binary: &Binary) {
         .assert_code(1);
 }
 
-fn other_settings_with_the_same_port_reach_no_server(binary: &Binary) {
-    let home = Home::new(binary, "");
-    let settings = fs::read(home.folder.path().join("mles/mles.toml")).unwrap();
-    let copy = home.folder.file("mles/copy.toml", settings);
-    let _server = home.serve();
-    home.start(&format!("erase --channel a --yes --config {copy}"))
-        .wait()
-        .assert_code(2);
+fn a_command_reaches_no_other_server_than_the_named_one(binary: &Binary) {
+    for settings in ["", "control = 'HOME/same.sock'"] {
+        let home = Home::new(binary, &format!("history-file = 'h.db'\n{settings}"));
+        let folder = home.folder.path().to_str().unwrap();
+        let settings = fs::read_to_string(format!("{folder}/mles/mles.toml")).unwrap();
+        let port = settings.lines().next().unwrap().replace("port = ", "");
+        let copy = home.folder.file("mles/copy.toml", &settings);
+        let typo = format!("{folder}/mles/cpoy.toml");
+        let _server = home.serve();
+        home.run(&format!(
+            "pub {} recipe --channel family",
+            home.setup.stdout[0]
+        ));
+
+        let socket = format!("{folder}/same.sock");
+        for (options, variable, code) in [
+            (format!(" --config {copy}"), ("MLES_CONFIG", ""), 1),
+            (format!(" --config {copy}"), ("MLES_CONTROL", &socket), 1),
+            (
+                format!(" --config {copy} --port {port}"),
+                ("MLES_CONFIG", ""),
+                1,
+            ),
+            (String::new(), ("MLES_CONFIG", &copy), 1),
+            (String::new(), ("MLES_CONFIG", &typo), 2),
+        ] {
+            let line = format!("erase --channel family --yes{options}");
+            let variables = [("XDG_DATA_HOME", folder), variable];
+            Tool::start(binary, &Vec::from_iter(line.split(' ')), &variables)
+                .wait()
+                .assert_code(code);
+        }
+        let messages = home.run("messages --channel family").stdout;
+        assert!(messages.concat().contains("recipe"));
+    }
 }
 
 fn the_check_covers_the_file_of_the_setup(binary: &Binary) {
@@ -265,4 +293,21 @@ fn the_check_covers_the_file_of_the_setup(binary: &Binary) {
     let checked = home.start("--check-config").wait();
     checked.assert_code(2);
     assert!(checked.stderr.concat().contains("backups: no such setting"));
+}
+
+fn messages_expire_only_if_the_operator_has_chosen_an_age(binary: &Binary) {
+    let packaged = include_str!("../../../packaging/mles.toml");
+    for (settings, expected) in [
+        ("", "forever"),
+        (packaged, "forever"),
+        ("keep = '1y'", "1y"),
+    ] {
+        let home = Home::new(binary, settings);
+        let report = home.run("--check-config").stdout;
+        let keep = report.iter().find(|line| line.starts_with("keep "));
+        assert!(
+            keep.is_some_and(|line| line.contains(expected)),
+            "{report:?}"
+        );
+    }
 }

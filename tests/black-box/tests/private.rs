@@ -25,7 +25,6 @@ struct Channel {
 }
 
 impl Channel {
-    /// `address` is that of the server, or an invitation.
     fn new(binary: &Binary, server: &Server, address: &str) -> Self {
         let ended = Tool::start(binary, &["secret", address, "--title", "rose garden"], &[]).wait();
         ended.assert_code(0);
@@ -44,6 +43,20 @@ impl Channel {
             url: server.url(),
             link,
             secret,
+        }
+    }
+
+    /// A new channel whose link contains the key and the name of an invitation.
+    fn for_invitation(binary: &Binary, server: &Server, invitation: &str) -> Self {
+        let channel = Self::new(binary, server, &server.url());
+        let file = server.home().file("garden.link", &channel.link);
+        let ended =
+            Tool::start(binary, &["secret", invitation, "--secret-file", &file], &[]).wait();
+        ended.assert_code(0);
+        assert!(ended.stderr.concat().contains("also contains the key"));
+        Self {
+            link: ended.stdout[0].clone(),
+            ..channel
         }
     }
 
@@ -278,7 +291,7 @@ fn keys_and_private_channels() {
     let keys = dir.file("keys", format!("alice {key} read+write * name=Alice\n"));
     let server = Server::start(&SMOL, &format!("--keys {keys}"));
     let invitation = format!("{}/mles/#channel=garden&key={key}&name=Alice", server.url());
-    let channel = Channel::new(&SMOL, &server, &invitation);
+    let channel = Channel::for_invitation(&SMOL, &server, &invitation);
     channel.run("pub hi");
     let options = Options::from_link(&channel.link, "unused").unwrap();
     let client = blocking::Client::connect(&channel.link, options.trust(Trust::Anyone)).unwrap();
@@ -297,7 +310,7 @@ fn another_name_than_the_bound_one_is_sealed() {
     let keys = dir.file("keys", format!("anybody {key} read+write *\n"));
     let server = Server::start(&SMOL, &format!("--keys {keys}"));
     let invitation = format!("{}/mles/#key={key}&name=Alice", server.url());
-    let channel = Channel::new(&SMOL, &server, &invitation);
+    let channel = Channel::for_invitation(&SMOL, &server, &invitation);
     channel.run("pub --name Rosalind hi");
     channel.run("pub hi");
     let args = ["sub", &channel.url, "--insecure", "--history", "--json"];
@@ -388,16 +401,44 @@ fn nothing_falls_back_to_plain_text() {
     assert_eq!(channel.run("sub --history").stdout, ["hi"]);
 }
 
-/// Such a name is valid, so it is not refused.
+/// D2.4
 #[test]
-fn talk_warns_of_a_secret_as_the_name_of_a_channel() {
+fn a_secret_is_refused_as_the_name_of_a_channel() {
     let server = Server::start(&SMOL, "");
-    let channel = format!("--channel={}", Secret::generate().unwrap().reveal());
-    let url = server.url();
-    let run = |command: &[&str]| {
-        let args = [command, &[&url, "--insecure", &channel]].concat();
-        Tool::start(&SMOL, &args, &[]).wait().stderr.concat()
-    };
-    assert!(run(&["talk"]).contains("this channel is not private"));
-    assert!(!run(&["pub", "-m", "hi"]).contains("private"));
+    let (url, secret) = (server.url(), Secret::generate().unwrap().reveal());
+    let channel = format!("--channel={secret}");
+    let link = format!("{url}/mles/#channel={secret}&");
+    let feed = format!("--feed=garden,{secret}");
+    for args in [
+        &["talk", &url, &channel][..],
+        &["pub", &url, &channel, "hi"],
+        &["pub", &link, "hi"],
+        &["sub", &url, &channel, "--history"],
+        &["sub", &url, &feed, "--history"],
+    ] {
+        let ended = Tool::start(&SMOL, &[args, &["--insecure"]].concat(), &[]).wait();
+        ended.assert_code(2);
+        let said = ended.stderr.concat();
+        assert!(
+            said.contains("MLES_SECRET") && !said.contains(&secret),
+            "{said}"
+        );
+    }
+    assert_eq!(server.number("joins"), 0);
+
+    let ordinary = "house-garden-greenhouse-temperature-sensors";
+    assert!(Secret::parse(ordinary).is_some());
+    let args = ["pub", &url, "--insecure", "--channel", ordinary, "hi"];
+    Tool::start(&SMOL, &args, &[]).wait().assert_code(0);
+}
+
+#[test]
+fn the_link_of_a_new_channel_inherits_nothing_from_an_invitation() {
+    let invitation = "https://h/mles/#channel=a&more=b&key=p3vup3vup3vup3vup3vu&name=Alice&read";
+    let ended = Tool::start(&SMOL, &["secret", invitation], &[]).wait();
+    ended.assert_code(0);
+    let (page, fields) = ended.stdout[0].split_once("#secret=").unwrap();
+    assert_eq!(page, "https://h/mles/");
+    assert!(!fields.trim_end_matches('&').contains('&'), "{fields}");
+    assert!(ended.stderr.concat().contains("contains no key"));
 }

@@ -160,7 +160,11 @@ fn existing_files_are_only_extended(binary: &Binary) {
         "{setup:?}"
     );
     for (path, before) in paths.iter().zip(before) {
-        assert!(fs::read_to_string(path).unwrap().starts_with(before));
+        assert!(
+            fs::read_to_string(path)
+                .unwrap()
+                .starts_with(&before.replace('\r', ""))
+        );
     }
     let report = run(binary, "--check-config", &variables).stdout.concat();
     for expected in [

@@ -210,6 +210,11 @@ fn mistakes_say_what_to_do(binary: &Binary) {
         ("--fingerprint 12", 2, "--fingerprint: "),
         ("--ca missing.pem", 2, "--ca: can't read"),
         (&private, 2, "private channel"),
+        (
+            "-c AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8",
+            2,
+            "looks like the secret",
+        ),
         (&empty, 2, "in the first line"),
         ("MLES_KEY=k --key-file f", 2, "leave --key-file out"),
         ("", 1, "--fingerprint"),

@@ -42,8 +42,7 @@ impl Known {
     /// The file cannot be read, or has a name of none of these cases.
     pub fn add_file(&mut self, file: &Path, cases: &[Case]) -> Result<(), String> {
         let text = NamedFile::new("--except-file", file).read_text(1 << 20, "a list of cases")?;
-        let text = String::from_utf8_lossy(&text).replace("\r\n", "\n");
-        for (line, number) in text.split(['\n', '\r']).zip(1..) {
+        for (line, number) in text.lines().zip(1..) {
             let added = self.add(line.split('#').next().unwrap_or_default(), cases);
             added.map_err(|error| format!("{}:{number}: {error}", file.display()))?;
         }

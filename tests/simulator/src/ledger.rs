@@ -198,6 +198,8 @@ impl Receipt {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Amnesia {
     Memory,
+    /// The memory, and everything that is not synced.
+    Cache,
     Disk,
 }
 

@@ -5,7 +5,7 @@ use crate::Update;
 
 /// The user takes no update before the end, so the warnings must not fill the inbox.
 #[test]
-fn close_succeeds_and_the_user_learns_what_is_not_stored() {
+fn close_fails_and_the_user_learns_what_is_not_stored() {
     const COUNT: u64 = 2 * EVENTS as u64;
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = url(&listener);
@@ -42,7 +42,11 @@ fn close_succeeds_and_the_user_learns_what_is_not_stored() {
     });
     let client = Client::connect(&url, options().receive(false)).unwrap();
     (0..COUNT).for_each(|_| client.send("order").unwrap());
-    client.close().unwrap();
+    let closed = client.close();
+    let is_unstored =
+        matches!(closed, Err(Error::NotStored { messages, .. }) if messages == COUNT - 1);
+    assert!(is_unstored, "{closed:?}");
+    assert_eq!(client.send("not delivered"), Err(Error::Ended));
     assert_eq!((client.accepted(), client.not_stored()), (COUNT, COUNT - 1));
     let mut updates = std::iter::from_fn(|| client.next_update());
     assert!(updates.any(|update| update == Update::NotStored(1..COUNT)));

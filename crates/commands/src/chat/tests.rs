@@ -149,10 +149,10 @@ fn what_is_not_text() {
         assert_eq!(alice.event(Event::Received(delivery)), Continue(()));
     }
     let expected = [
-        "12:00 bob: [image, 8 bytes] /save 1",
-        "12:00 ?: [2 KiB] /save 2",
-        "12:00 bob: [file _._a_.pdf, 1 bytes] /save 3",
-        "12:00 ?: T\u{fffd}r\n        offen [12 bytes] /save 4",
+        "12:00 bob: [image, 8 B] /save 1",
+        "12:00 ?: [2048 B] /save 2",
+        "12:00 bob: [file _._a_.pdf, 1 B] /save 3",
+        "12:00 ?: T\u{fffd}r\n        offen [12 B] /save 4",
     ];
     assert_eq!(alice.read(), expected);
 }

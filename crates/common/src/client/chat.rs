@@ -94,7 +94,7 @@ pub fn readable_text(payload: &[u8]) -> Option<String> {
     if payload.len() > READABLE_MAX {
         return None;
     }
-    let text = String::from_utf8_lossy(&text::decode(payload)).into_owned();
+    let text = text::decode(payload).into_owned();
     let is_binary = |c: char| c.is_control() && !matches!(c, '\t' | '\n' | '\r');
     let invalid = text.matches(char::REPLACEMENT_CHARACTER).count();
     let is_readable = 3 * invalid <= text.chars().count() && !text.contains(is_binary);

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use mles_sansio::client::{
     Advance, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions,
-    ClientOutput, Device, HistoryOptions, Refusal, ServerFeatures,
+    ClientOutput, Device, End, HistoryOptions, Refusal, ServerFeatures,
 };
 use mles_sansio::envelope::Envelope;
 use mles_sansio::history::IdRange;
@@ -198,20 +198,6 @@ impl Machine {
         self.machine.next_timeout().map(|at| self.clock.at(at))
     }
 
-    /// The next action, if there is one.
-    pub fn next_action(&mut self) -> Option<Action> {
-        self.next_action_with_envelope().map(|(action, _)| action)
-    }
-
-    /// The same, with the envelope of [`Event::Received`] if the server has entries.
-    pub fn next_action_with_envelope(&mut self) -> Option<(Action, Option<Envelope>)> {
-        loop {
-            if let Output::Action(action, envelope) = self.next_output()? {
-                return Some((action, envelope));
-            }
-        }
-    }
-
     /// The next action or other output, if there is one.
     pub fn next_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
@@ -370,8 +356,12 @@ impl Machine {
                     self.handle(ClientEvent::Send { frame });
                 }
             }
-            ClientOutput::Notice(notice) => {
-                if let ClientNotice::Ended(_) = notice {
+            ClientOutput::Notice(mut notice) => {
+                if let ClientNotice::Ended(end) = &mut notice {
+                    let messages = self.progress.storage().not_stored;
+                    if *end == End::Done && messages > 0 {
+                        *end = End::NotStored { messages }; // V7.3
+                    }
                     self.progress.ended.store(true, Ordering::Release);
                 }
                 let event = self.explainer.event(notice);

@@ -68,6 +68,15 @@ pub fn could_be_private(channel: &str) -> bool {
     decoded.is_ok_and(|bytes| bytes.len() == 16)
 }
 
+/// Whether a channel's name could be a secret, which a server must never see (D2.4).
+///
+/// An ordinary name can have the length of a secret, but fewer than one in five billion secrets
+/// lack an uppercase letter.
+#[must_use]
+pub fn could_be_secret(channel: &str) -> bool {
+    Secret::parse(channel).is_some() && channel.contains(char::is_uppercase)
+}
+
 /// Whether a binary message has the form of a sealed one (D1.2).
 #[must_use]
 pub fn looks_sealed(payload: &[u8]) -> bool {

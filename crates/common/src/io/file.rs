@@ -6,7 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use crate::io::text;
+use crate::io::{text, units};
 
 /// A file that the configuration names.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,29 +41,34 @@ impl NamedFile {
         Ok(bytes)
     }
 
-    /// Reads the whole text and decodes it, also from UTF-16. `right` completes "give …" if the file is larger than
-    /// `max` bytes.
+    /// Reads the whole file. `right` completes "give …" if the file is larger than `max` bytes.
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn read_text(&self, max: u64, right: &str) -> Result<Vec<u8>, String> {
+    pub fn read_whole(&self, max: u64, right: &str) -> Result<Vec<u8>, String> {
         let bytes = self.read(max.saturating_add(1))?;
         if bytes.len() as u64 > max {
             let (name, shown) = (&self.name, self.path.display());
             return Err(format!(
                 "{name}: '{shown}' is larger than {}: give {right}",
-                size(max)
+                units::show_size(max)
             ));
         }
-        Ok(text::decode(&bytes).into_owned())
+        Ok(bytes)
     }
-}
 
-fn size(bytes: u64) -> String {
-    match (bytes % (1 << 20), bytes % 1024) {
-        (0, _) => format!("{}MiB", bytes >> 20),
-        (_, 0) => format!("{}KiB", bytes >> 10),
-        (_, _) => bytes.to_string(),
+    /// Reads a whole file that consists of lines of text.
+    ///
+    /// # Errors
+    /// One line that says what to do.
+    pub fn read_text(&self, max: u64, right: &str) -> Result<String, String> {
+        let text = text::decode(&self.read_whole(max, right)?).into_owned();
+        for (number, line) in (1..).zip(text.lines()) {
+            let (name, shown) = (&self.name, self.path.display());
+            text::check_line(line)
+                .map_err(|why| format!("{name}: '{shown}', line {number}: {why}"))?;
+        }
+        Ok(text)
     }
 }
 
@@ -73,7 +78,7 @@ fn size(bytes: u64) -> String {
 /// Those of the operating system. The file is as before.
 pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     static NEXT: AtomicU32 = AtomicU32::new(0);
-    let directory = path.parent().unwrap_or(Path::new(""));
+    let directory = &Path::new(".").join(path.parent().unwrap_or(path));
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)
@@ -154,13 +159,16 @@ mod tests {
         let read = |content: &str, max| {
             let path = dir.file("f", content);
             let read = NamedFile::new("--f", path).read_text(max, "a smaller one");
-            let read = read.map(|text| String::from_utf8(text).unwrap());
             read.map_err(|error| error.replace(&format!("{}/", dir.path().display()), ""))
         };
         assert_eq!(read("\u{feff}abc", 6), Ok("abc".to_owned()));
         let error = "--f: 'f' is larger than 5: give a smaller one".to_owned();
         assert_eq!(read("\u{feff}abc", 5), Err(error));
         assert_eq!(read("abc", u64::MAX), Ok("abc".to_owned()));
+        for (content, cause) in [("a\n# b\rc", "CR alone"), ("a\r\nb\0", "NUL")] {
+            let error = read(content, 100).unwrap_err();
+            assert!(error.contains("line 2") && error.contains(cause), "{error}");
+        }
     }
 
     #[test]

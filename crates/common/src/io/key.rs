@@ -1,9 +1,10 @@
 //! Parses a key from an environment variable or from a line of a file.
 
+use encoding_rs::UTF_8;
 use mles_sansio::Key;
 use unicode_normalization::is_nfc;
 
-use crate::io::text;
+use crate::io::{migration, text};
 
 /// The longest key, in bytes.
 pub const KEY_MAX: usize = 4096;
@@ -21,6 +22,17 @@ pub fn key_of(text: &[u8]) -> Result<Key, &'static str> {
     match bytes.trim_ascii().is_empty() {
         true => Err("has only white space"),
         false => Ok(key),
+    }
+}
+
+/// Converts a file in UTF-16. Any other file stays as it is, because a key may be any bytes. For
+/// the same reason, the file of a single key is never rewritten.
+#[must_use]
+pub fn decode_file(bytes: Vec<u8>) -> Vec<u8> {
+    let (text, encoding, _) = migration::unmarked_encoding(&bytes).decode(&bytes);
+    match encoding != UTF_8 && bytes.contains(&0) {
+        true => text.into_owned().into_bytes(),
+        false => bytes,
     }
 }
 

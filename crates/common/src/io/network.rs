@@ -4,35 +4,23 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
+use ipnet::IpNet;
+
 /// The addresses with the same first bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Network {
-    address: IpAddr,
-    /// Number of these bits.
-    bits: u8,
-}
+pub struct Network(IpNet);
 
 impl Network {
     /// The first and the last address, as [`ipv6_bits`] returns them.
     #[must_use]
     pub fn bounds(&self) -> (u128, u128) {
-        let fixed = u32::from(self.bits) + if self.address.is_ipv4() { 96 } else { 0 };
-        let free = u128::MAX.checked_shr(fixed).unwrap_or(0);
-        let address = ipv6_bits(self.address);
-        (address & !free, address | free)
+        (ipv6_bits(self.0.network()), ipv6_bits(self.0.broadcast()))
     }
 
     /// Whether an address belongs to the network. An IPv4-mapped address counts as IPv4.
     #[must_use]
     pub fn contains(&self, address: IpAddr) -> bool {
-        let address = address.to_canonical();
-        let [own, other] = [self.address, address].map(ipv6_bits);
-        let all: u32 = if address.is_ipv4() { 32 } else { 128 };
-        let unused = all.saturating_sub(u32::from(self.bits));
-        self.address.is_ipv4() == address.is_ipv4()
-            && (own ^ other)
-                .checked_shr(unused)
-                .is_none_or(|rest| rest == 0)
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -45,33 +33,23 @@ impl FromStr for Network {
                 "'{text}' is neither an address nor a network: give one, such as 192.0.2.7 or 10.0.0.0/8"
             )
         };
-        let (ip, bits) = match text.split_once('/') {
-            Some((ip, bits)) => (ip, Some(bits)),
-            None => (text, None),
-        };
-        // `*` and `localhost` are several addresses.
-        let is_one = ip.starts_with(|c: char| c.is_ascii_hexdigit() || matches!(c, '[' | ':'));
-        let found = numeric_address(ip, 0)
-            .filter(|_| is_one)
+        let single = || Some(IpNet::from(numeric_address(text, 0)?.ip()));
+        let network = text.replace(['[', ']'], "").parse().ok();
+        let network = network.or_else(single).ok_or_else(wrong)?;
+        // Addresses are compared as IPv4, so `::ffff:10.0.0.0/104` would match nothing.
+        let address = network.addr().to_canonical();
+        let mapped_bits = if address == network.addr() { 0 } else { 96 };
+        let bits = network
+            .prefix_len()
+            .checked_sub(mapped_bits)
             .ok_or_else(wrong)?;
-        let address = found.ip();
-        let all = if address.is_ipv4() { 32 } else { 128 };
-        // Those of `::ffff:10.0.0.0/104` are counted from the start of the IPv6 address.
-        let before = if address.is_ipv4() && ip.matches(':').count() > 1 {
-            96
-        } else {
-            0
-        };
-        let bits = bits.map_or(Ok(all + before), str::parse);
-        let bits = bits.ok().and_then(|bits: u8| bits.checked_sub(before));
-        let bits = bits.filter(|bits| *bits <= all).ok_or_else(wrong)?;
-        Ok(Self { address, bits })
+        IpNet::new(address, bits).map(Self).map_err(|_| wrong())
     }
 }
 
 impl fmt::Display for Network {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.address, self.bits)
+        self.0.fmt(f)
     }
 }
 

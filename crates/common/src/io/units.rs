@@ -1,4 +1,4 @@
-//! Parses numbers, sizes and durations as users write them.
+//! Parses and shows numbers, sizes and durations as users write them.
 
 /// Bytes in a KiB.
 pub const KIB: u64 = 1 << 10;
@@ -55,6 +55,36 @@ pub fn milliseconds(text: &str) -> Option<u64> {
         }
         (amount, rest) = split(after.trim_start());
     }
+}
+
+/// A size in the largest unit that divides it.
+#[must_use]
+pub fn show_size(bytes: u64) -> String {
+    show(bytes, [(GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")], "")
+}
+
+/// So many milliseconds in the largest unit that divides them.
+#[must_use]
+pub fn show_duration(milliseconds: u64) -> String {
+    let units = [(3_600_000, "h"), (60_000, "m"), (1_000, "s")];
+    show(milliseconds, units, "ms")
+}
+
+/// A number in the first of these units that divides it, else in the smallest one.
+fn show(number: u64, units: [(u64, &str); 3], smallest: &str) -> String {
+    let mut units = units.into_iter();
+    let unit = units.find(|(unit, _)| number >= *unit && number.is_multiple_of(*unit));
+    let (unit, name) = unit.unwrap_or((1, smallest));
+    format!("{}{name}", number / unit)
+}
+
+/// A size for people, rounded down in the largest unit in which it is at least 10.
+#[must_use]
+pub fn rough_size(bytes: u64) -> String {
+    let units = [(GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")];
+    let unit = units.into_iter().find(|(unit, _)| bytes >= 10 * unit);
+    let (unit, name) = unit.unwrap_or((1, "B"));
+    format!("{} {name}", bytes / unit)
 }
 
 /// The leading number, and the rest without spaces before it.

@@ -1,74 +1,153 @@
-//! A tolerant PEM parser: it accepts text around the blocks, spaces in place of line ends, YAML indentation, and `\n` from
-//! JSON.
+//! Reads certificates and private keys from PEM or DER, and explains a file that contains neither.
+
+use std::fmt;
 
 use data_encoding::BASE64;
-use rustls::pki_types::pem::{PemObject, SectionKind};
+use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::io::file::NamedFile;
-use crate::io::text::is_blank;
+use crate::io::text;
 
-/// The text from `-----BEGIN LABEL-----` to `-----END LABEL-----`.
-#[derive(Debug)]
-pub struct Block<'a> {
-    /// Such as `CERTIFICATE`.
-    label: &'a str,
-    /// Line number of the first line.
-    line: usize,
-    body: &'a [u8],
+/// The content of a file, as PEM text.
+pub struct Pem(String);
+
+/// A block can't be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Damaged;
+
+impl Pem {
+    /// Also accepts DER, in which Windows exports certificates.
+    #[must_use]
+    pub fn new(file: &[u8]) -> Self {
+        let Some(label) = der_label(file) else {
+            return Self(text::decode(file).replace('\u{feff}', "")); // Each joined file may have a mark.
+        };
+        let digits = BASE64.encode(file);
+        Self(format!(
+            "-----BEGIN {label}-----\n{digits}\n-----END {label}-----\n"
+        ))
+    }
+
+    /// All certificates.
+    ///
+    /// # Errors
+    /// A block is damaged.
+    pub fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, Damaged> {
+        let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(self.0.as_bytes()).collect();
+        // The parser skips a block that does not begin its line, which would shorten a chain.
+        let lines = self
+            .0
+            .split(['\n', '\r'])
+            .filter(|line| !line.starts_with('#'));
+        let begun = lines
+            .filter(|line| line.contains("BEGIN ") && line.contains("CERTIFICATE-----"))
+            .count();
+        found
+            .ok()
+            .filter(|found| found.len() == begun)
+            .ok_or(Damaged)
+    }
+
+    /// The first private key, unless it has a passphrase.
+    ///
+    /// # Errors
+    /// A block is damaged.
+    pub fn private_key(&self) -> Result<Option<PrivateKeyDer<'static>>, Damaged> {
+        match PrivateKeyDer::from_pem_slice(self.0.as_bytes()) {
+            Ok(key) => Ok(Some(key)),
+            Err(pem::Error::NoItemsFound) => Ok(None),
+            Err(_) if self.has_passphrase() => Ok(None),
+            Err(_) => Err(Damaged),
+        }
+    }
+
+    /// Whether the file contains an encrypted key.
+    #[must_use]
+    pub fn has_passphrase(&self) -> bool {
+        self.0.contains("ENCRYPTED")
+    }
+
+    /// Says what to do with a file that lacks a block with this label.
+    #[must_use]
+    pub fn advice(&self, label: &str) -> String {
+        match OTHER_KINDS.iter().find(|(sign, _)| self.0.contains(sign)) {
+            Some((_, kind)) => format!("it holds {kind}"),
+            None => format!("give a PEM file with -----BEGIN {label}-----"),
+        }
+    }
 }
 
-/// The first line of a damaged block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Damaged(pub usize);
+/// A private key must not appear in a log.
+impl fmt::Debug for Pem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Pem(..)")
+    }
+}
 
-/// Reads the certificates to trust from a PEM file: at least one.
+impl fmt::Display for Damaged {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a block has no end or is not base64, or its BEGIN and END are not on lines of their own")
+    }
+}
+
+impl Damaged {
+    /// The error for this file.
+    #[must_use]
+    pub fn in_file(self, file: &NamedFile) -> String {
+        let (name, shown) = (&file.name, file.path.display());
+        format!("{name}: '{shown}' is a damaged PEM file: {self}: get the file again")
+    }
+}
+
+/// Reads the certificates to trust from a file: at least one.
 ///
 /// # Errors
 /// One line that says what to do.
 pub fn trusted_certificates(file: &NamedFile) -> Result<Vec<CertificateDer<'static>>, String> {
-    let (name, shown) = (&file.name, file.path.display());
-    let pem = of_der(file.read_text(MAX_TRUSTED, "the certificates that are needed")?);
-    let blocks = blocks(&pem).map_err(|damage| damaged(file, damage))?;
-    let found = certificates(&blocks).map_err(|damage| damaged(file, damage))?;
-    match found.is_empty() {
-        true => Err(format!(
+    let pem = Pem::new(&file.read_whole(MAX_TRUSTED, "the certificates that are needed")?);
+    let found = pem.certificates().map_err(|damage| damage.in_file(file))?;
+    if found.is_empty() {
+        let (name, shown) = (&file.name, file.path.display());
+        return Err(format!(
             "{name}: no certificate in '{shown}': {}",
-            no_certificate(&pem, &blocks)
-        )),
-        false => Ok(found),
+            pem.advice("CERTIFICATE")
+        ));
     }
-}
-
-/// The error for a damaged file.
-#[must_use]
-pub fn damaged(file: &NamedFile, Damaged(line): Damaged) -> String {
-    let (name, shown) = (&file.name, file.path.display());
-    format!(
-        "{name}: '{shown}' is a damaged PEM file: the block in line {line} has no end or is not base64: get the file again"
-    )
-}
-
-/// Completes the error for a file without a certificate.
-pub fn no_certificate(text: &[u8], blocks: &[Block<'_>]) -> String {
-    match other_kind(blocks) {
-        Some(other) => format!("it holds {other}"),
-        None if has_other_dashes(text) => OTHER_DASHES.to_owned(),
-        None => "give a PEM file with -----BEGIN CERTIFICATE-----".to_owned(),
-    }
+    Ok(found)
 }
 
 /// Bytes of a file with certificates to trust.
 const MAX_TRUSTED: u64 = 4 << 20;
 
-/// Converts DER to PEM. Windows exports certificates in DER.
-pub fn of_der(file: Vec<u8>) -> Vec<u8> {
-    let Some(label) = der_label(&file) else {
-        return file;
-    };
-    let digits = BASE64.encode(&file);
-    format!("-----BEGIN {label}-----\n{digits}\n-----END {label}-----\n").into_bytes()
-}
+/// A text that identifies another kind of file, and what completes "it holds …".
+const OTHER_KINDS: [(&str, &str); 7] = [
+    (
+        "ENCRYPTED",
+        "a key that is protected by a passphrase; remove that with openssl pkey -in OLD -out NEW",
+    ),
+    (
+        "OPENSSH PRIVATE KEY-",
+        "a key of SSH; give that of the certificate",
+    ),
+    ("PUBLIC KEY-", "a public key alone"),
+    (
+        "CERTIFICATE REQUEST-",
+        "a request for a certificate; give the certificate that the CA has issued for it",
+    ),
+    (
+        "PKCS12-",
+        "a certificate with its key in PKCS#12; convert it with openssl pkcs12 -nodes -in OLD -out NEW",
+    ),
+    (
+        "DER PKCS7-",
+        "certificates in another form; convert them with openssl pkcs7 -inform DER -print_certs -in OLD -out NEW",
+    ),
+    (
+        "PKCS7-",
+        "certificates in another form; convert them with openssl pkcs7 -print_certs -in OLD -out NEW",
+    ),
+];
 
 /// The kind of a DER file, found by its first elements.
 fn der_label(file: &[u8]) -> Option<&'static str> {
@@ -90,136 +169,6 @@ fn der_label(file: &[u8]) -> Option<&'static str> {
     }
 }
 
-/// Finds all blocks.
-///
-/// # Errors
-/// A block has no end.
-pub fn blocks(text: &[u8]) -> Result<Vec<Block<'_>>, Damaged> {
-    let mut blocks = Vec::new();
-    let (mut at, mut line, mut counted) = (0, 1, 0);
-    while let Some((begin, label, after)) = marker(text, at, BEGIN) {
-        if !begins_a_block(&text[..begin]) {
-            at = after;
-            continue;
-        }
-        line += text[counted..begin]
-            .iter()
-            .filter(|byte| **byte == b'\n')
-            .count();
-        counted = begin;
-        let (end, end_label, next) = marker(text, after, END).ok_or(Damaged(line))?;
-        let body = &text[after..end];
-        if end_label != label || find(body, BEGIN).is_some() {
-            return Err(Damaged(line));
-        }
-        blocks.push(Block { label, line, body });
-        at = next;
-    }
-    Ok(blocks)
-}
-
-/// The certificates in these blocks.
-///
-/// # Errors
-/// A certificate is damaged.
-pub fn certificates(blocks: &[Block<'_>]) -> Result<Vec<CertificateDer<'static>>, Damaged> {
-    let labels = ["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"];
-    let found = blocks.iter().filter(|block| labels.contains(&block.label));
-    let read = found.map(|block| {
-        let mut der = block.der().ok_or(Damaged(block.line))?;
-        // In a trusted certificate, OpenSSL appends its uses.
-        der.truncate(first_element(&der).unwrap_or(der.len()));
-        Ok(CertificateDer::from(der))
-    });
-    read.collect()
-}
-
-/// The first private key without a passphrase.
-///
-/// # Errors
-/// The key is damaged.
-pub fn private_key(blocks: &[Block<'_>]) -> Result<Option<PrivateKeyDer<'static>>, Damaged> {
-    for block in blocks.iter().filter(|block| !block.is_encrypted()) {
-        let kind = SectionKind::try_from(block.label.as_bytes()).ok();
-        let is_key = block.label.ends_with("PRIVATE KEY");
-        if let Some(kind) = kind.filter(|_| is_key) {
-            let der = block.der().ok_or(Damaged(block.line))?;
-            return Ok(PrivateKeyDer::from_pem(kind, der));
-        }
-    }
-    Ok(None)
-}
-
-/// Completes "it holds …" for a file with something else, and says what to do.
-pub fn other_kind(blocks: &[Block<'_>]) -> Option<&'static str> {
-    blocks.iter().find_map(|block| match block.label {
-        _ if block.is_encrypted() => Some(
-            "a key that is protected by a passphrase; remove that with openssl pkey -in OLD -out NEW",
-        ),
-        "OPENSSH PRIVATE KEY" => Some("a key of SSH; give that of the certificate"),
-        "PUBLIC KEY" | "RSA PUBLIC KEY" => Some("a public key alone"),
-        "CERTIFICATE REQUEST" | "NEW CERTIFICATE REQUEST" => {
-            Some("a request for a certificate; give the certificate that the CA has issued for it")
-        }
-        "PKCS12" => Some(
-            "a certificate with its key in PKCS#12; convert it with openssl pkcs12 -nodes -in OLD -out NEW",
-        ),
-        "DER PKCS7" => Some(
-            "certificates in another form; convert them with openssl pkcs7 -inform DER -print_certs -in OLD -out NEW",
-        ),
-        "PKCS7" | "CMS" => Some(
-            "certificates in another form; convert them with openssl pkcs7 -print_certs -in OLD -out NEW",
-        ),
-        _ => None,
-    })
-}
-
-/// Whether a word processor has replaced the dashes.
-pub fn has_other_dashes(text: &[u8]) -> bool {
-    find(text, b"BEGIN ").is_some() && find(text, BEGIN).is_none()
-}
-
-impl Block<'_> {
-    fn is_encrypted(&self) -> bool {
-        self.label == "ENCRYPTED PRIVATE KEY"
-            || find(self.body, b"Proc-Type: 4,ENCRYPTED").is_some()
-    }
-
-    fn der(&self) -> Option<Vec<u8>> {
-        let text = str::from_utf8(self.body).ok()?;
-        let text = text.replace("\\r", "").replace("\\n", "");
-        let digits: String = text.chars().filter(|c| !is_blank(*c)).collect();
-        let der = BASE64.decode(digits.as_bytes()).ok();
-        der.filter(|der| !der.is_empty())
-    }
-}
-
-/// The next marker after `at`: start, label and end.
-fn marker<'a>(text: &'a [u8], mut at: usize, kind: &[u8]) -> Option<(usize, &'a str, usize)> {
-    loop {
-        let begin = at + find(&text[at..], kind)?;
-        let from = begin + kind.len();
-        let letter =
-            |byte: &u8| byte.is_ascii_uppercase() || byte.is_ascii_digit() || *byte == b' ';
-        let length = text[from..].iter().take_while(|byte| letter(byte)).count();
-        let label = str::from_utf8(&text[from..from + length]).ok()?;
-        if text[from + length..].starts_with(DASHES) {
-            return Some((begin, label, from + length + DASHES.len()));
-        }
-        at = from;
-    }
-}
-
-/// Whether a marker at this position starts a block: it begins a line, or follows another block, a quote, a tag of HTML or
-/// another sign. Markers in comments and sentences don't.
-fn begins_a_block(before: &[u8]) -> bool {
-    let mut lines = before.rsplit(|byte| matches!(byte, b'\n' | b'\r'));
-    let line = String::from_utf8_lossy(lines.next().unwrap_or_default());
-    let line = line.trim_matches(is_blank);
-    let is_word = line.ends_with(char::is_alphanumeric) && !line.ends_with("\\n");
-    !is_word && !line.starts_with('#')
-}
-
 /// Length of the first DER element, with its header.
 fn first_element(der: &[u8]) -> Option<usize> {
     let (head, length) = match *der.get(1)? {
@@ -236,23 +185,8 @@ fn first_element(der: &[u8]) -> Option<usize> {
     Some(head + length).filter(|end| *end <= der.len())
 }
 
-fn find(text: &[u8], part: &[u8]) -> Option<usize> {
-    text.windows(part.len()).position(|window| window == part)
-}
-
-const BEGIN: &[u8] = b"-----BEGIN ";
-const END: &[u8] = b"-----END ";
-const DASHES: &[u8] = b"-----";
-
-/// Advice for a file in which dashes were replaced by others.
-pub const OTHER_DASHES: &str = "the lines with BEGIN and END need five plain dashes on both sides, such as -----BEGIN CERTIFICATE-----";
-
 #[cfg(test)]
 mod tests {
-    use proptest::collection::vec;
-    use proptest::prelude::*;
-    use proptest::sample::select;
-
     use super::*;
 
     /// 70 bytes, which makes two lines of base64.
@@ -267,40 +201,22 @@ mod tests {
     }
 
     fn read(text: &str) -> Result<Vec<CertificateDer<'static>>, Damaged> {
-        blocks(text.as_bytes()).and_then(|blocks| certificates(&blocks))
+        Pem::new(text.as_bytes()).certificates()
     }
 
     #[test]
-    fn two_certificates_in_every_form() {
+    fn two_certificates_in_usual_forms() {
         let (one, two) = (pem("CERTIFICATE", &der(1)), pem("CERTIFICATE", &der(2)));
         let both = format!("{one}{two}");
         let expected = vec![CertificateDer::from(der(1)), CertificateDer::from(der(2))];
-        let trusted = pem("TRUSTED CERTIFICATE", &[der(2), vec![0x30, 0]].concat());
         for text in [
             both.clone(),
             both.replace('\n', "\r\n"),
             both.replace('\n', "\r"),
             both.trim_end().to_owned(),
-            both.replace('\n', " "),
-            both.replace('\n', ""),
-            format!("<pre>{both}</pre>"),
-            format!("<p>Chain:</p><pre><code>{both}"),
-            format!("CHAIN={}", both.replace('\n', "\u{a0}")),
-            format!("{}{two}", one.trim_end()),
-            format!("{one}\u{feff}{two}"),
+            format!("\u{feff}{both}"),
             format!("subject=/CN=a\n{one}Bag Attributes\n    x: y\n{two}the end"),
-            format!(
-                "chain: |\n{}",
-                both.replace("-----BEGIN", "  -----BEGIN")
-                    .replace('\n', "\n  ")
-            ),
-            format!("{{\"chain\": \"{}\"}}", both.replace('\n', "\\n")),
-            format!("{{\"chain\": \"{}\"}}", both.replace('\n', "\\r\\n")),
-            format!("\"{one}\",\n\"{two}\""),
-            both.replace("CERTIFICATE", "X509 CERTIFICATE"),
-            format!("{one}{trusted}"),
             format!("# -----BEGIN CERTIFICATE-----\n{both}"),
-            format!("Copy from -----BEGIN CERTIFICATE----- on:\n{both}"),
             format!("{}{both}", pem("DH PARAMETERS", &der(3))),
         ] {
             assert_eq!(read(&text), Ok(expected.clone()), "{text}");
@@ -310,31 +226,34 @@ mod tests {
     }
 
     #[test]
-    fn damage_has_its_line() {
+    fn a_chain_never_loses_a_certificate_silently() {
         let one = pem("CERTIFICATE", &der(1));
         for text in [
             format!("{one}{}", &one[..100]),
             format!("{one}{}{one}", &one[..100]),
             format!("{one}{}", one.replace("MEQB", "ME?B")),
             format!("{one}{}", one.replace("END C", "END X")),
-            format!("{one}-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n"),
+            format!("{}{one}", one.trim_end()),
+            format!("{one}  {one}"),
+            one.replace('\n', " "),
         ] {
-            assert_eq!(read(&text), Err(Damaged(5)), "{text}");
+            assert_eq!(read(&text), Err(Damaged), "{text}");
         }
-        // Other blocks are not decoded.
-        let odd = format!("{one}-----BEGIN OTHER-----\n?\n-----END OTHER-----\n");
-        assert_eq!(read(&odd).map(|found| found.len()), Ok(1));
+        assert_eq!(
+            read(&format!("\u{feff}{one}\u{feff}{one}")).unwrap().len(),
+            2
+        );
     }
 
     #[test]
     fn private_keys() {
         let key = |text: &str| {
-            let blocks = blocks(text.as_bytes()).unwrap();
-            let key = private_key(&blocks).unwrap();
-            (
-                key.map(|key| key.secret_der().to_vec()),
-                other_kind(&blocks).is_some(),
-            )
+            let pem = Pem::new(text.as_bytes());
+            let key = pem
+                .private_key()
+                .unwrap()
+                .map(|key| key.secret_der().to_vec());
+            (key, pem.advice("PRIVATE KEY").starts_with("it holds"))
         };
         for label in ["PRIVATE KEY", "RSA PRIVATE KEY", "EC PRIVATE KEY"] {
             let text = pem("CERTIFICATE", &der(2)) + &pem(label, &der(1));
@@ -357,29 +276,21 @@ mod tests {
             [&[0x30, 0x81, 200][..], start, &vec![5; length]].concat()
         };
         let certificate = sequence(&[0x30]);
-        let text = of_der(certificate.clone());
-        let found = certificates(&blocks(&text).unwrap());
+        let found = Pem::new(&certificate).certificates();
         assert_eq!(found, Ok(vec![CertificateDer::from(certificate)]));
         for start in [[2, 1, 0, 0x30], [2, 1, 0, 2], [2, 1, 1, 4]] {
-            let text = of_der(sequence(&start));
-            let key = private_key(&blocks(&text).unwrap()).unwrap().unwrap();
+            let key = Pem::new(&sequence(&start)).private_key().unwrap().unwrap();
             assert_eq!(key.secret_der(), sequence(&start));
         }
         for start in [&[2, 1, 3, 0x30][..], &[6]] {
-            let text = of_der(sequence(start));
-            assert!(other_kind(&blocks(&text).unwrap()).is_some());
+            assert!(
+                Pem::new(&sequence(start))
+                    .advice("")
+                    .contains("openssl pkcs")
+            );
         }
         for other in [&b""[..], b"0", b"0123", b"text"] {
-            assert_eq!(of_der(other.to_vec()), other);
-        }
-    }
-
-    #[test]
-    fn dashes() {
-        let one = pem("CERTIFICATE", &der(1));
-        assert!(!has_other_dashes(one.as_bytes()) && !has_other_dashes(b""));
-        for dashes in ["", "—–", "----"] {
-            assert!(has_other_dashes(one.replace("-----", dashes).as_bytes()));
+            assert_eq!(der_label(other), None);
         }
     }
 
@@ -397,24 +308,6 @@ mod tests {
             &[0x30, 0xff],
         ] {
             assert_eq!(first_element(cut), None);
-        }
-    }
-
-    proptest! {
-        /// Text around a block never hides it, and damage never panics.
-        #[test]
-        fn any_text(
-            before in vec(select(vec!["a: b\n", "\n", "\r\n", "# x\n", "-----\n", "\t\n", "\u{20ac}\n"]), 0..6),
-            damage in vec(select(vec!["-----BEGIN ", "-----END ", "CERTIFICATE", "-----", "\n", "MEQ", "\"", "\\n"]), 0..20),
-        ) {
-            let one = pem("CERTIFICATE", &der(1));
-            let text = before.concat() + &one;
-            prop_assert_eq!(read(&text), Ok(vec![CertificateDer::from(der(1))]));
-            let text = text + &damage.concat();
-            if let Ok(found) = read(&text) {
-                prop_assert_eq!(&found[0], &CertificateDer::from(der(1)));
-            }
-            let _ = of_der(damage.concat().into_bytes());
         }
     }
 }

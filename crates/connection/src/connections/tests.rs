@@ -10,7 +10,6 @@ use crate::transport::Tls;
 
 mod pace;
 mod pause;
-mod released;
 
 /// The sessions of a thread. All their sockets are always ready.
 struct Thread {

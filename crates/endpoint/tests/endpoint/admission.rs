@@ -16,7 +16,9 @@ use crate::pipe::{Pipe, pipe};
 #[test]
 fn the_default_limits_are_those_of_the_server() {
     let arguments = ["mles".into()].into_iter();
-    let server = mles_server::config::Config::load(arguments, &|_| None, &|_| Vec::new()).unwrap();
+    let server = mles_server::config::Settings::load(arguments, &|_| None, &|_| Vec::new())
+        .unwrap()
+        .config;
     let limits = Limits::default();
     assert_eq!(limits.max_message, server.max_message);
     assert_eq!(limits.outbox, server.outbox);

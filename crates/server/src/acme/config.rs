@@ -39,7 +39,6 @@ impl AcmeConfig {
             return Ok(None);
         };
         let text = file.read_text(MAX_KEY, "the key alone")?;
-        let text = String::from_utf8_lossy(&text);
         let key = external_key(text.lines().next().unwrap_or_default());
         let key = key.map_err(|error| format!("{}: {error}", file.name))?;
         Ok(Some((id.clone(), key)))

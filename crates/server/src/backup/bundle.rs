@@ -176,7 +176,7 @@ impl Bundle {
             }
             let content = read(path)?;
             if name.ends_with(".json") {
-                serde_json::from_slice::<IgnoredAny>(&text::decode(&content))?;
+                serde_json::from_str::<IgnoredAny>(&text::decode(&content))?;
             }
             self.files.insert(format!("{DATA}{name}"), content);
             Ok(())
@@ -218,8 +218,7 @@ pub(super) fn is_portable(name: &str) -> bool {
 
 /// Fails if a server would not start with this key file.
 pub(super) fn parse_keys(content: &[u8]) -> Result<KeyList, String> {
-    KeyList::parse_for_server(&text::decode(content), None)
-        .map_err(|errors| crate::keys::first_mistake(&errors))
+    KeyList::parse_for_server(content, None).map_err(|errors| crate::keys::first_mistake(&errors))
 }
 
 /// Refuses pipes and devices, which could block.

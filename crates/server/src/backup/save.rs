@@ -21,6 +21,7 @@ use crate::history::base::location::{folder_of, loss_marks, target};
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::{Snapshot, sync_folder};
+use crate::installation::owner;
 use crate::replicas::invited::copy;
 use crate::replicas::invited::follower::Access;
 use crate::user::User;
@@ -184,7 +185,11 @@ impl Destination {
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
                 return Err(at(original)(format!(
-                    "{error}; run the command with sudo, or as the server's user"
+                    "{error}; {}",
+                    owner::advice_if_denied(
+                        &self.owner,
+                        "run the command with sudo, or as the server's user"
+                    )
                 )));
             }
             Err(error) => {

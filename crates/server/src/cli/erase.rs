@@ -265,30 +265,25 @@ fn check(outcome: &EraseOutcome) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use std::ffi::OsString;
-
     use super::*;
     use crate::cli::shared::filter_names::unescape;
 
-    fn load_with(line: &str, variables: &[(&str, &str)]) -> Result<Option<EraseCommand>, Exit> {
+    fn load_with(line: &str, variables: &[(&str, &str)]) -> Result<EraseCommand, Exit> {
         let env = |name: &str| {
             variables
                 .iter()
                 .find(|it| it.0 == name)
                 .map(|it| it.1.into())
         };
-        EraseCommand::load(line.split(' ').map(OsString::from), &env)
+        super::load(crate::cli::arguments_of(line), &env)
     }
 
     fn load(line: &str) -> EraseCommand {
-        load_with(&format!("mles erase {line}"), &[])
-            .unwrap()
-            .unwrap()
+        load_with(&format!("mles erase {line}"), &[]).unwrap()
     }
 
     #[test]
     fn filters() {
-        assert_eq!(load_with("mles history h.db", &[]), Ok(None));
         assert!(!load("guest").is_confirmed);
         let command = load(
             r"guest --name Alice\u{200b} -c -yeDzAAAAAAAAAAAAAAAAA --id 4f1c09ab77e2.813 --since 1970-01-02 -y",
@@ -372,7 +367,7 @@ mod tests {
     fn locations() {
         let server = |options: &str, variables: &[(&str, &str)]| {
             let command = load_with(&format!("mles erase guest{options}"), variables);
-            command.unwrap().unwrap().server
+            command.unwrap().server
         };
         let variables = [("XDG_DATA_HOME", "/data"), ("MLES_CONTROL", "/variable")];
         let search = |directories: &[&str], port| Location::Search {

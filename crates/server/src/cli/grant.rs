@@ -111,9 +111,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
     let from = given.from.map(|text| invite::from(unquoted(&text), now));
-    let (settings, _) = settings_for_keys(given.config, given.keys, env)?;
+    let (settings, _) = settings_for_keys(given.config.clone(), given.keys, env)?;
     Ok(GrantCommand {
-        server: given.server.choose_by(&settings, env),
+        server: given.server.choose_by(given.config, &settings, env),
         file: settings
             .config
             .keys

@@ -32,22 +32,19 @@ pub enum HistoryTask {
     List,
     /// Print the messages of this channel.
     Export(String),
+    /// Save the photos and files of a channel in a directory.
+    SaveFiles {
+        /// The channel.
+        channel: String,
+        /// The directory.
+        folder: PathBuf,
+    },
+    /// Verify the file.
+    Check,
     /// Delete this channel.
     Forget(String),
     /// Copy the file to this one.
     BackUp(PathBuf),
-}
-
-/// A command line of `mles history`. [`HistoryTask`] is released, and can't get further variants.
-#[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct HistoryRequest {
-    /// The file and the task.
-    pub command: HistoryCommand,
-    /// Whether to verify the file instead of listing its channels.
-    pub checks: bool,
-    /// The directory in which an export saves files, instead of printing messages.
-    pub files: Option<PathBuf>,
 }
 
 /// List, export, delete, back up or verify stored channels.
@@ -88,7 +85,7 @@ pub(super) struct History {
     check: bool,
 }
 
-pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryRequest, Exit> {
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryCommand, Exit> {
     let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
     if given.file.is_none()
         && let Ok(installation) = Installation::find(None, env)
@@ -111,24 +108,24 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryRequest, Exit
             return Err(Exit::mistakes(&[format!("'{}': {hint}", path.display())]));
         }
     }
-    let export = given.export.map(HistoryTask::Export);
+    let export = given.export.map(|channel| match given.files {
+        Some(folder) => HistoryTask::SaveFiles { channel, folder },
+        None => HistoryTask::Export(channel),
+    });
     let task = export.or(given.forget.map(HistoryTask::Forget));
     let task = task.or(backup.map(HistoryTask::BackUp));
+    let task = task.or(given.check.then_some(HistoryTask::Check));
     let task = task.unwrap_or(HistoryTask::List);
-    Ok(HistoryRequest {
-        command: HistoryCommand { file, task },
-        checks: given.check,
-        files: given.files,
-    })
+    Ok(HistoryCommand { file, task })
 }
 
 /// Root works in a server's history file as the server's user. Outside a server's folders, it works
 /// in its own copies as itself.
 pub(super) fn run_as_owner(
-    request: &HistoryRequest,
-    run: fn(&HistoryRequest) -> Result<ExitCode, String>,
+    command: &HistoryCommand,
+    run: fn(&HistoryCommand) -> Result<ExitCode, String>,
 ) -> Result<ExitCode, String> {
-    let HistoryCommand { file, task } = &request.command;
+    let HistoryCommand { file, task } = command;
     let owner = owner::of_path(file)?;
     let opened = medium::open_without_links(&owner.resolve(file).path);
     let is_roots = opened
@@ -139,27 +136,23 @@ pub(super) fn run_as_owner(
     }
     let is_own_copy = is_roots && owner::of_usual_server(file)? == User::CALLER;
     let user = if is_own_copy { User::CALLER } else { owner };
-    user.act(|| run(request))
+    user.act(|| run(command))
 }
 
 #[cfg(test)]
 mod tests {
-    use std::ffi::OsString;
-
     use super::*;
 
-    fn load(line: &str) -> Result<Option<HistoryCommand>, Exit> {
-        HistoryCommand::load(line.split(' ').map(OsString::from))
+    fn load(line: &str) -> Result<HistoryCommand, Exit> {
+        super::load(crate::cli::arguments_of(line), &|_| None)
     }
 
     #[test]
     fn tasks() {
         let expected = |task| {
             let file = "h.db".into();
-            Ok(Some(HistoryCommand { file, task }))
+            Ok(HistoryCommand { file, task })
         };
-        assert_eq!(load("mles --limit 5"), Ok(None));
-        assert_eq!(load("mles"), Ok(None));
         assert_eq!(load("mles history h.db"), expected(HistoryTask::List));
         let export = HistoryTask::Export("room".to_owned());
         assert_eq!(load("mles history h.db --export room"), expected(export));

@@ -134,7 +134,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
     let replace = given.replace.then(|| KeysToReplace {
         line: given.line,
-        server: given.server.choose_by(&settings, env),
+        server: given.server.choose_by(given.config.clone(), &settings, env),
     });
     let config = &settings.config;
     let is_default_address =

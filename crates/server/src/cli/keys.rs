@@ -59,7 +59,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
         return Err(Exit::mistakes(&[key_file::why_missing(&settings).to_owned()]).into());
     };
 
-    let content = file.read(2 * keys::BYTES_MAX)?;
+    let content = file.read(keys::READ_MAX)?;
     let shared_key = settings.config.key.read().unwrap_or_default();
     let text = KeyText::new(&content, shared_key.as_ref())?;
     let now = key_file::now();

@@ -19,8 +19,9 @@ use crate::config::{CommandConfig, Exit, Publication, PublishInput, Task};
 /// the connection is lost later, mles pub reconnects without a time limit, so use --timeout in cron
 /// jobs.
 ///
-/// Exit status: 0 if the server accepted every message, 3 if the server did not confirm every
-/// message, and 1 for other failures.
+/// The exit status is 0 if the server accepted every message, and 3 if it did not confirm every
+/// message. It is 4 if every message was delivered, but one may not be stored: sending that message
+/// again repeats it for the members who were online. Other failures have status 1.
 #[derive(Parser)]
 #[command(name = "mles pub", verbatim_doc_comment)]
 pub(super) struct Pub {

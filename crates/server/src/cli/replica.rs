@@ -69,6 +69,13 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     }
     let options: Options = arguments::parse(args)?;
     let installed = Installation::with_service(options.config.clone(), env)?;
+    if installed.is_named && !installed.config_file.exists() {
+        let file = installed.config_file.display();
+        return Err(format!(
+            "the configuration file '{file}' does not exist: check its name, or run mles setup"
+        )
+        .into());
+    }
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let draft = Draft::read(&installed.config_file, variables)?;
     let settings = draft.settings()?;

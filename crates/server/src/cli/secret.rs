@@ -21,11 +21,11 @@ use crate::terminal::say;
 ///
 /// Anyone with the link can read and publish on the channel. Open the link in a browser, or put it
 /// in MLES_SECRET for mles talk, pub and sub. The messages are encrypted end to end, so the server
-/// can't read them.
+/// can't read them. The link of a new channel contains no key.
 #[derive(Parser)]
 #[command(name = "mles secret", verbatim_doc_comment)]
 pub(super) struct Options {
-    /// Address of the server, or a link from mles invite. The new link inherits its key and name.
+    /// Address of the server. With --secret-file, a link from mles invite adds its key and name.
     #[arg(value_name = "URL")]
     url: String,
 
@@ -53,6 +53,10 @@ pub(super) fn load(args: Arguments) -> Result<SecretCommand, Exit> {
         .take()
         .transpose()
         .map_err(|why| mistake(why.to_owned()))?;
+    // The link of a new channel is meant to be shared, so it inherits nothing from an invitation.
+    if known.secret.is_none() {
+        link = Link::default();
+    }
     let address = page_at(&given.url);
     link.address = address.map_err(|why| mistake(why.replacen("--url: ", "", 1)))?;
     (link.channel, link.secret) = (None, known.secret);
@@ -85,6 +89,14 @@ pub(super) fn run(args: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
         "To use it: MLES_SECRET='LINK' mles talk {}",
         link.address.replacen("https", "wss", 1)
     ));
+    say(match link.key {
+        Some(_) => {
+            "This link also contains the key of the invitation, so give it only to the user of that key."
+        }
+        None => {
+            "This link contains no key. On a server with keys, each member opens their own invitation first, or sets MLES_KEY."
+        }
+    });
     say(&format!(
         "The server and its key file know the channel as {channel}"
     ));
@@ -109,7 +121,7 @@ pub(super) fn read(file: Option<OsString>, env: Env<'_>) -> Result<Option<Link>,
             NamedFile::new("--secret-file", path).read(FILE_MAX)?,
         ),
     };
-    let text = String::from_utf8_lossy(&text::decode(&bytes)).into_owned();
+    let text = text::decode(&bytes);
     match find(&text) {
         Some(Ok(link)) => Ok(Some(link)),
         Some(Err(why)) => Err(format!("{origin}: {why}")),

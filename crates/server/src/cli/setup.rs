@@ -30,7 +30,7 @@ use draft::Draft;
 /// Set up a closed server. This command writes a configuration and a key file, and prints your own
 /// link and the command that starts the server.
 ///
-/// The server admits only people whom you invite. It keeps messages for a year, allows private
+/// The server admits only people whom you invite. It keeps all messages, allows private
 /// channels and pairing, and limits the send rate. Your key may moderate all channels.
 ///
 /// If the files exist, the command only appends what they lack, so you can run it again. If it

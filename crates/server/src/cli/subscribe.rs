@@ -23,6 +23,9 @@ mod since;
 ///
 /// Announcements of new members appear only with --json. mles sub exits on SIGINT, when its output
 /// is closed, or as set by --history, --count and --timeout.
+///
+/// With both --state-file and --history, the exit status is 3 if messages may be missing. The
+/// command has then printed all other messages, and the next run continues after them.
 #[derive(Parser)]
 #[command(name = "mles sub", verbatim_doc_comment)]
 pub(super) struct Sub {

@@ -13,7 +13,8 @@ use crate::config::{CommandConfig, Exit, Task};
 /// Each message starts with the sender's name, as on the chat page: "alice: hello".
 ///
 /// In a pipeline, mles talk sends each line of stdin unchanged, and prints one message per line. It
-/// exits after the last line, once the server has accepted every message.
+/// exits after the last line, once the server has accepted every message. The exit status is the
+/// same as that of mles pub.
 #[derive(Parser)]
 #[command(name = "mles talk", verbatim_doc_comment)]
 pub(super) struct Talk {

@@ -3,11 +3,11 @@
 //!
 //! No message shows a value or a source line: it could be a shared key in the wrong place.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::NamedFile;
+use mles_common::io::text::check_line;
 use toml::de::{DeTable, DeValue, Error};
 
 use super::key_variables::refusal as secret_refusal;
@@ -16,6 +16,7 @@ use super::layer::RawValue;
 use super::settings;
 use super::settings::Setting;
 use super::typos::{self, ESCAPE, NOT_UTF8};
+use crate::text_file;
 
 /// A configuration file in its parts.
 #[derive(Default)]
@@ -36,7 +37,7 @@ impl Document {
     /// # Errors
     /// One line that says what to do: it can't be read, or is too large to be a configuration.
     pub(super) fn read(file: &NamedFile) -> Result<Document, String> {
-        let text = file.read_text(MAX_FILE, "the configuration file")?;
+        let text = file.read_whole(MAX_FILE, "the configuration file")?;
         Ok(Document::parse(&text, &file.path))
     }
 
@@ -46,12 +47,17 @@ impl Document {
             ..Document::default()
         };
         // Comments may be in another encoding.
-        let text = mles_common::io::text::lossy(bytes);
-        document.text = text.to_string();
+        let text = text_file::decode(bytes);
+        document.text = text.clone();
         let (table, mut errors) = DeTable::parse_recoverable(&text);
         errors.sort_by_key(|error| error.span().map(|span| span.start));
         for error in &errors {
             document.syntax(&text, table.get_ref(), error);
+        }
+        for (number, line) in (1..).zip(text.lines()) {
+            if let Err(cause) = check_line(line) {
+                document.mistakes.insert(number, cause.to_owned());
+            }
         }
         for (key, value) in table.get_ref() {
             let (line, key) = (line_at(&text, key.span().start), key.get_ref());
@@ -62,7 +68,7 @@ impl Document {
                 continue;
             }
             let written = text.get(value.span()).unwrap_or_default();
-            if matches!(text, Cow::Owned(_)) && written.contains(char::REPLACEMENT_CHARACTER) {
+            if written.contains(char::REPLACEMENT_CHARACTER) {
                 document.mistakes.insert(line, NOT_UTF8.to_owned());
                 continue;
             }

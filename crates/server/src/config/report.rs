@@ -214,10 +214,6 @@ fn table(check: &Check) -> String {
     for setting in [CONFIG].into_iter().chain(settings::all()) {
         let value = value_of(setting.key).unwrap_or(setting.default);
         rows.push([setting.key, value, check.origin(setting.key)].map(one_line));
-        // Scripts look for the row of a former key.
-        if let Some(former_key) = setting.former_key {
-            rows.push([former_key, value, check.origin(setting.key)].map(one_line));
-        }
         // A secret follows the setting for its file.
         if let Some(secret) = SECRETS.iter().find(|secret| secret.file == setting.key) {
             let value = value_of(secret.key).unwrap_or("not set");

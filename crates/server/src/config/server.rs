@@ -14,7 +14,7 @@ use rustls::pki_types::ServerName;
 use super::behind_proxy::BehindProxy;
 use super::inventory::Inventory;
 use super::listen::Listen;
-use super::settings::{self, THREADS_MAX};
+use super::settings::THREADS_MAX;
 use super::variables::variable_warnings;
 use crate::acme::config::AcmeConfig;
 use crate::history::config::ArchiveSettings;
@@ -28,7 +28,7 @@ use crate::web::config::WebConfig;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// The settings that every host supports.
+    /// The settings of connections, certificates and the node.
     pub config: Config,
     /// Which messages the archive keeps.
     pub archive: ArchiveSettings,
@@ -66,34 +66,7 @@ pub struct Settings {
     pub(crate) warnings: Vec<String>,
 }
 
-impl From<Config> for Settings {
-    /// Gives the other settings their defaults.
-    fn from(config: Config) -> Self {
-        let stop_timeout = settings::get("stop-timeout").default_number();
-        Self {
-            config,
-            archive: ArchiveSettings::default(),
-            control: None,
-            send_rate: SendRate::default(),
-            stop_timeout: Duration::from_millis(stop_timeout.unwrap_or_default()),
-            private_channels: 0,
-            ntfy: false,
-            expectations: None,
-            problem_channel: None,
-            memory: None,
-            budgets: None,
-            public_url: None,
-            file: None,
-            inventory: Inventory::default(),
-            backup: None,
-            replicas: None,
-            invitation: None,
-            warnings: Vec::new(),
-        }
-    }
-}
-
-/// The settings that every host supports. This struct is released, so new settings go into [`Settings`].
+/// The settings of connections, certificates and the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// Addresses to accept connections on.
@@ -178,18 +151,8 @@ impl Config {
     /// The settings of the node. Reads the keys, and logs a warning for each that looks mistyped.
     ///
     /// # Errors
-    /// A key can't be read; one line that says what to do. So is [`keys`](Self::keys), which takes a
-    /// [`Startup`](crate::program::startup::Startup): the node would be open to everybody.
-    pub fn node(&self) -> Result<mles_sansio::Config, String> {
-        match &self.keys {
-            Some(NamedFile { name, .. }) => {
-                Err(format!("{name}: this program can't use a key file"))
-            }
-            None => self.node_without_rules(),
-        }
-    }
-
-    pub(crate) fn node_without_rules(&self) -> Result<mles_sansio::Config, String> {
+    /// A key can't be read; one line that says what to do.
+    pub(crate) fn node(&self) -> Result<mles_sansio::Config, String> {
         let ([key, peer_key], warnings) = self.secrets();
         let (key, peer_key) = (key?, peer_key?);
         let of_variables = variable_warnings(std::env::vars_os());

@@ -31,7 +31,7 @@ mod tests {
     fn budgets() {
         for (threads, messages) in [("1", 4), ("2", 2), ("3", 2), ("64", 2)] {
             let args = ["mles", "--max-message", "1MiB", "--threads", threads].map(Into::into);
-            let config = Config::load(args.into_iter(), &|_| None, &|_| Vec::new()).unwrap();
+            let config = crate::config::tests::load_config(args.into_iter(), &|_| None).unwrap();
             assert_eq!(budget(&config), messages << 20);
         }
     }

@@ -215,8 +215,8 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// archive, unless the key's line has from=.
         "keep": Text("[PATTERN=]RETENTION", 1000), example: &["1y", "cam.*=7d", "config.*=latest"];
 
-        /// Maximum size of the archive. Above this size, the server deletes the oldest data of the largest channels,
-        /// starting with large messages such as photos. Requires `keep`.
+        /// Maximum size of the archive. Near this size, channels that are kept forever stop storing, and the other
+        /// channels lose their oldest data. Large messages such as photos come first. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
 
         /// Directory for a daily backup. The server keeps its last 7 daily backups and 4 weekly ones, or fewer if the

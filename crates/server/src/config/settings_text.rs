@@ -88,8 +88,8 @@ mod tests {
         let value = String::from_iter('\0'..='\u{ffff}');
         let mut text = SettingsText::default();
         text.set("alarm-channel", &[&value]);
-        let read = mles_common::io::text::decode(text.0.as_bytes());
-        let table = DeTable::parse(str::from_utf8(&read).unwrap()).unwrap();
+        let read = crate::text_file::decode(text.0.as_bytes());
+        let table = DeTable::parse(&read).unwrap();
         let found = table.get_ref().values().next().unwrap().get_ref();
         assert!(found.as_str() == Some(&value));
     }

@@ -29,7 +29,14 @@ fn load_os(args: &[OsString], env: &[(&str, OsString)]) -> Result<Config, Exit> 
             .find(|(key, _)| *key == name)
             .map(|(_, value)| value.clone())
     };
-    Config::load(args, &env, &|_| Vec::new())
+    load_config(args, &env)
+}
+
+pub(crate) fn load_config(
+    args: impl Iterator<Item = OsString>,
+    env: &dyn Fn(&str) -> Option<OsString>,
+) -> Result<Config, Exit> {
+    Settings::load(args, env, &|_| Vec::new()).map(|settings| settings.config)
 }
 
 fn load(args: &str, env: &[(&str, &str)]) -> Result<Config, Exit> {
@@ -274,8 +281,10 @@ fn every_setting_from_each_place() {
         "ab".repeat(32),
         "CD".repeat(32)
     );
-    let is_tested_elsewhere =
-        |key| key == "tls-self-signed" || super::load::NOT_IN_CONFIG.contains(&key);
+    let elsewhere = "tls-self-signed backup memory public-url keep keep-bytes replica replicas \
+        replica-invitation archive-server control send-rate stop-timeout private-channels ntfy \
+        expect alarm-channel problem-channel";
+    let is_tested_elsewhere = |key| elsewhere.split(' ').any(|other| other == key);
     let settings = settings::all().filter(|setting| !is_tested_elsewhere(setting.key));
     let settings: Vec<_> = settings.zip(values.split(' ')).collect();
     assert_eq!(settings.len(), values.split(' ').count());

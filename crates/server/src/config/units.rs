@@ -1,6 +1,8 @@
 //! Numbers, sizes and durations as users write them.
 
-pub(crate) use mles_common::io::units::{GIB, KIB, MIB, bytes, milliseconds, number};
+pub(crate) use mles_common::io::units::{
+    GIB, KIB, MIB, bytes, milliseconds, number, show_duration, show_size,
+};
 
 /// True or false.
 pub(crate) fn boolean(text: &str) -> Option<bool> {
@@ -9,25 +11,6 @@ pub(crate) fn boolean(text: &str) -> Option<bool> {
         "false" | "no" | "off" | "0" => Some(false),
         _ => None,
     }
-}
-
-/// A size in the largest unit that divides it.
-pub(crate) fn show_size(bytes: u64) -> String {
-    show(bytes, [(GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")], "")
-}
-
-/// So many milliseconds in the largest unit that divides them.
-pub(crate) fn show_duration(milliseconds: u64) -> String {
-    let units = [(3_600_000, "h"), (60_000, "m"), (1_000, "s")];
-    show(milliseconds, units, "ms")
-}
-
-/// A number in the first of these units that divides it, else in the smallest one.
-fn show(number: u64, units: [(u64, &str); 3], smallest: &str) -> String {
-    let mut units = units.into_iter();
-    let unit = units.find(|(unit, _)| number >= *unit && number.is_multiple_of(*unit));
-    let (unit, name) = unit.unwrap_or((1, smallest));
-    format!("{}{name}", number / unit)
 }
 
 #[cfg(test)]

@@ -18,6 +18,8 @@ use super::rows::{ChannelRow, ClientRow, MessageRow};
 use super::socket_file::{connect, identity, name_for, port_in};
 use super::status::Status;
 use crate::history::base::progress::OnProgress;
+use crate::installation::owner;
+use crate::user::User;
 
 /// Where a command looks for the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +34,14 @@ pub enum Location {
         directories: Vec<PathBuf>,
         /// Without a port, exactly one server must answer.
         port: Option<u16>,
+    },
+    /// The server that has read a configuration file. No other server counts.
+    #[non_exhaustive]
+    Configured {
+        /// An absolute path.
+        file: PathBuf,
+        /// Where to look.
+        places: Vec<Location>,
     },
 }
 
@@ -52,6 +62,7 @@ impl Client {
         let socket = match location {
             Location::Socket(path) => path.clone(),
             Location::Search { directories, port } => search(directories, *port)?,
+            Location::Configured { file, places } => configured(file, places)?,
         };
         Ok(Self { socket })
     }
@@ -66,6 +77,7 @@ impl Client {
                     .flat_map(|directory| candidates(directory, *port).unwrap_or_default());
                 paths.filter(|path| probe(path).is_ok()).collect()
             }
+            Location::Configured { file, places } => Vec::from_iter(configured(file, places)),
         };
         sockets.into_iter().map(|socket| Self { socket }).collect()
     }
@@ -76,15 +88,7 @@ impl Client {
         &self.socket
     }
 
-    /// Counts messages. `on_wait` is called from time to time if that takes long.
-    ///
-    /// # Errors
-    /// The server is unreachable, or reports an error.
-    pub fn count(&self, filter: &MessageFilter, on_wait: impl FnMut()) -> Result<Matches, String> {
-        Ok(self.count_with_names(filter, on_wait)?.matches)
-    }
-
-    pub(super) fn count_with_names(
+    pub(super) fn count(
         &self,
         filter: &MessageFilter,
         on_wait: impl FnMut(),
@@ -97,16 +101,7 @@ impl Client {
     ///
     /// # Errors
     /// The server is unreachable, or reports an error.
-    pub fn erase(
-        &self,
-        filter: &MessageFilter,
-        counted: Matches,
-        on_wait: impl FnMut(),
-    ) -> Result<EraseOutcome, String> {
-        self.erase_with(filter, counted, EraseOptions::default(), on_wait, &drop)
-    }
-
-    pub(super) fn erase_with(
+    pub(super) fn erase(
         &self,
         filter: &MessageFilter,
         counted: Matches,
@@ -136,6 +131,13 @@ impl Client {
     /// The server's figures and problems.
     pub fn status(&self) -> Result<Status, String> {
         self.ask_briefly(&Request::Status, "it may be suspended", STATUS_TIMEOUT)
+    }
+
+    /// Whether the server has read this configuration file. The path is absolute, and the file may be gone.
+    pub(crate) fn uses_file(&self, file: &Path) -> Result<bool, String> {
+        let real = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let config = self.status()?.config;
+        Ok(config.is_some_and(|config| real(config.as_ref()) == real(file)))
     }
 
     #[cfg(feature = "history")]
@@ -301,18 +303,57 @@ fn search(directories: &[PathBuf], port: Option<u16>) -> Result<PathBuf, String>
             break;
         }
     }
-    let mut live = Vec::from_iter(live.into_values());
-    live.sort();
-    match &live[..] {
-        [socket] => Ok(socket.clone()),
-        [] => Err(forbidden.unwrap_or_else(|| {
+    only_socket(Vec::from_iter(live.into_values()), || {
+        forbidden.unwrap_or_else(|| {
             let name = port.map_or("control socket".to_owned(), name_for);
             let directories = quoted(directories, " or ");
             format!(
                 "no running server has a {name} in {directories}: start the server, run this command as the server's \
                  user, or give --control"
             )
-        })),
+        })
+    })
+}
+
+/// The socket of the one server in these places that has read this configuration file.
+fn configured(file: &Path, places: &[Location]) -> Result<PathBuf, String> {
+    // By identity, because two of the places can lead to the same socket.
+    let mut live = BTreeMap::new();
+    for server in places.iter().flat_map(Client::find_all) {
+        if let Ok(socket) = fs::metadata(&server.socket) {
+            live.entry(identity(&socket)).or_insert(server);
+        }
+    }
+
+    let name = file.display();
+    let mut why_none = format!(
+        "no running server uses '{name}': start the server, or run this command as the server's user"
+    );
+    let mut sockets = Vec::new();
+    for server in live.into_values() {
+        match server.uses_file(file) {
+            Ok(true) => sockets.push(server.socket),
+            Ok(false) => {
+                why_none = format!(
+                    "no running server uses '{name}', and the server at '{}' uses other settings: start the \
+                     server, or choose the other one with --port or --control in place of --config",
+                    server.socket.display()
+                );
+            }
+            Err(why) => why_none = why,
+        }
+    }
+    only_socket(sockets, || why_none)
+}
+
+fn only_socket(
+    mut sockets: Vec<PathBuf>,
+    why_none: impl FnOnce() -> String,
+) -> Result<PathBuf, String> {
+    sockets.sort();
+    match &sockets[..] {
+        [socket] => Ok(socket.clone()),
+        [] => Err(why_none()),
         several => Err(format!(
             "several servers are running ({}): choose one with --port or --control",
             quoted(several, ", ")
@@ -350,7 +391,10 @@ fn probe(path: &Path) -> io::Result<(u64, u64)> {
 
 fn unreachable(path: &Path, error: &io::Error) -> String {
     let advice = if error.kind() == ErrorKind::PermissionDenied {
-        "run this command with sudo, or as the server's user"
+        &owner::advice_if_denied(
+            &User::current(),
+            "run this command with sudo, or as the server's user",
+        )
     } else if error.kind() == ErrorKind::WouldBlock {
         "the server does not accept connections, and may be suspended"
     } else {

@@ -63,7 +63,7 @@ impl Operator {
             if reading.lag_seconds.is_some() {
                 thread.step(Input::TrustClock { floor }.into());
             }
-            Ok((reading, thread.commit(None)))
+            Ok((reading, thread.commit()))
         });
         let (reading, commit) = answer.ok_or("the server is stopping")??;
         let Some(lag) = reading.lag_seconds else {

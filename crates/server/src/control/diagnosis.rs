@@ -25,7 +25,7 @@ use crate::installation::local_address::former_address_warning;
 use crate::keys::{Usage, rate};
 use crate::observe::metrics::Snapshot;
 use crate::observe::refusals::Cause;
-use crate::program::{changed_settings, startup};
+use crate::program::changed_settings;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -326,7 +326,8 @@ impl Operator {
             .iter()
             .any(|repair| repair.is_upstream || stats.upstreams == 0);
         if self.settings.archive.is_replica && links > 0 && !has_original {
-            let text = "This replica can't copy the archive of its peer. Set --keep on that server, and upgrade it to 0.3.0 or later.";
+            let text =
+                "This replica can't copy the archive of its peer. Set --keep on that server.";
             status.warn("replica_unsupported", text);
         }
         for repair in repairs.iter().filter(|repair| repair.is_incomplete) {
@@ -347,9 +348,7 @@ impl Operator {
             let text = "The program has changed since the start. Run 'mles restart' to use it.";
             status.warn("program_changed", text);
         }
-        let loaded = startup::LOADED.get();
-        let change = loaded.and_then(|(_, load)| changed_settings::describe(*load));
-        if let Some(change) = change {
+        if let Some(change) = changed_settings::describe() {
             status.warn("settings_changed", format!("The {change}."));
         }
     }

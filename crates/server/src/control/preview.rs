@@ -20,7 +20,7 @@ pub struct Preview {
     pub(crate) notes: Vec<String>,
 }
 
-/// Like [`Client::count`], with the resolved time, the channels, and the likely reasons for an empty result.
+/// Counts the selected messages. The result also has the resolved time, the channels, and the likely reasons for an empty result.
 ///
 /// # Errors
 /// The server is unreachable, or reports an error.
@@ -33,7 +33,7 @@ pub(crate) fn preview(
         matches,
         names,
         unlabelled,
-    } = server.count_with_names(filter, on_wait)?;
+    } = server.count(filter, on_wait)?;
     let times = [("Since", filter.since), ("Before", filter.before)].into_iter();
     let mut notes = Vec::from_iter(times.filter_map(|(label, time)| describe_time(label, time?)));
     if !names.is_empty() {
@@ -105,7 +105,7 @@ pub(crate) fn erase_previewed(
         skips_rewrite: command.skips_rewrite,
         reports_progress: progress.is_some(),
     };
-    server.erase_with(
+    server.erase(
         &command.filter,
         counted,
         options,

@@ -57,7 +57,6 @@ pub(crate) enum Request {
     Unknown,
 }
 
-/// A server of version 0.2.0 ignores these.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct EraseOptions {
@@ -124,8 +123,6 @@ pub struct MessageFilter {
     pub(crate) id: Option<String>,
     /// In microseconds since 1970.
     pub(crate) since: Option<u64>,
-    /// A server of version 0.2.0 refuses the field.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) before: Option<u64>,
 }
 
@@ -146,10 +143,10 @@ pub struct Matches {
 pub(super) struct Counted {
     #[serde(flatten)]
     pub(super) matches: Matches,
-    /// The first channels. A server of version 0.2.0 names none.
+    /// The first channels.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) names: Vec<String>,
-    /// Senders of messages that a label cannot select. Servers before version 0.5.0 name none.
+    /// Senders of messages that a label cannot select.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) unlabelled: Vec<String>,
 }

@@ -154,10 +154,12 @@ fn an_erase_is_limited_to_what_was_counted() {
             ..Fake::default()
         };
         let (_control, client) = (listen(&path, &fake), client(&path));
-        let counted = client.count(&filter, || {}).unwrap();
+        let counted = client.count(&filter, || {}).unwrap().matches;
         assert_eq!(counted.messages, messages);
         assert_eq!(*fake.erased.lock().unwrap(), []);
-        let outcome = client.erase(&filter, counted, || {}).unwrap();
+        let outcome = client
+            .erase(&filter, counted, Default::default(), || {}, &drop)
+            .unwrap();
         assert_eq!((outcome.deleted, outcome.not_stored), (counted, None));
         assert_eq!(outcome.not_rewritten.as_deref(), fake.disk_error);
         let expected = Filter {
@@ -286,7 +288,13 @@ fn a_missing_or_invalid_reply_is_no_success() {
                 reply(&stream);
                 stream.write_all(sent.as_bytes()).unwrap();
             });
-            client(&path).erase(&guest(), Matches::default(), || {})
+            client(&path).erase(
+                &guest(),
+                Matches::default(),
+                Default::default(),
+                || {},
+                &drop,
+            )
         });
         let error = result.unwrap_err();
         assert!(
@@ -311,7 +319,10 @@ fn the_client_says_that_it_waits_and_keeps_waiting() {
         )
         .unwrap();
     });
-    assert_eq!(counted.unwrap().to_string(), "2 messages on 1 channel");
+    assert_eq!(
+        counted.unwrap().matches.to_string(),
+        "2 messages on 1 channel"
+    );
 }
 
 #[test]

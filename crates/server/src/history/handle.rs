@@ -51,7 +51,7 @@ impl History {
             for deletion in deletions {
                 thread.step(Input::Erase(deletion).into());
             }
-            thread.commit(None)
+            thread.commit()
         })
     }
 

@@ -152,23 +152,33 @@ fn overloaded() -> String {
 }
 
 fn full(archive: &Figures) -> Option<String> {
-    let text = "The archive has reached its size limit, and has deleted old photos, files or messages early. Raise \
-                --keep-bytes, or shorten --keep.";
-    archive.was_full.then(|| text.to_owned())
-}
-
-fn nearly_full(archive: &Figures) -> Option<String> {
-    let text = match archive.bytes {
-        _ if archive.was_full => return None,
-        bytes if bytes > archive.limit => {
-            "The archive is above its size limit, and will delete old photos, files and messages within a day. Raise --keep-bytes to keep them."
+    let text = match archive {
+        Figures {
+            is_refusing: true, ..
+        } => {
+            "The archive has reached its size limit, so new photos, files or messages are delivered, but not stored. \
+             Raise --keep-bytes, or delete messages with 'mles erase'."
         }
-        bytes if bytes > archive.limit / 10 * 9 => {
-            "The archive is more than 90 % full, and will delete old photos, files and messages at its limit. Raise --keep-bytes, or shorten --keep."
+        Figures { was_full: true, .. } => {
+            "The archive has reached its size limit, and has deleted old photos, files or messages early. Raise \
+             --keep-bytes, or shorten --keep."
         }
         _ => return None,
     };
     Some(text.to_owned())
+}
+
+fn nearly_full(archive: &Figures) -> Option<String> {
+    let state = match archive.bytes {
+        _ if archive.was_full || archive.is_refusing => return None,
+        bytes if bytes > archive.limit => "above its size limit",
+        bytes if bytes > archive.limit / 10 * 9 => "more than 90 % full",
+        _ => return None,
+    };
+    Some(format!(
+        "The archive is {state}. In a full archive, channels that are kept forever stop storing, and the others lose their oldest \
+         messages. Raise --keep-bytes, or shorten --keep."
+    ))
 }
 
 fn unkept(archive: &Figures) -> Option<String> {

@@ -1,7 +1,7 @@
 //! The queue from the node's thread to the writer's.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
@@ -172,14 +172,23 @@ impl Queue {
     /// Makes the writer commit at once. The receiver gets a signal when the file has all entries so far, and the
     /// archive has those of `channel`. It is disconnected if the file can't take them now.
     pub(crate) fn commit(&self, channel: Option<&str>) -> Receiver<()> {
+        self.wait_as(Waiter::Thread, channel)
+    }
+
+    /// Makes the writer commit at once. The receiver gets a signal when all changes so far are on the disk.
+    pub(crate) fn save(&self) -> Receiver<()> {
+        self.wait_as(Waiter::Publisher, None)
+    }
+
+    fn wait_as(&self, kind: fn(SyncSender<()>) -> Waiter, channel: Option<&str>) -> Receiver<()> {
         let (waiter, signal) = sync_channel(1);
         let mut state = lock(&self.state);
-        state.add_waiter(self.machine.now(), channel, Waiter::Thread(waiter));
+        state.add_waiter(self.machine.now(), channel, kind(waiter));
         self.hurry(&mut state);
         signal
     }
 
-    /// The same for every channel that `matches`.
+    /// Like [`commit`](Self::commit), for every channel that `matches`.
     pub(crate) fn commit_all(&self, matches: impl Fn(&str) -> bool) -> Vec<Receiver<()>> {
         let channels: Vec<Name> = lock(&self.state).backlog.channels().cloned().collect();
         let channels = channels
@@ -338,8 +347,12 @@ impl Queue {
             state.latest_settled = None;
         }
         state.is_writer_behind = false;
-        state.group.end_transaction(now);
         self.announce_level(now, &mut state);
+    }
+
+    /// The publishers of the last transaction are about to get their answers.
+    pub(crate) fn finish_group(&self) {
+        lock(&self.state).group.end_transaction(self.machine.now());
     }
 
     pub(crate) fn set_writer(&self, writer: WriterState) {

@@ -81,8 +81,8 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
 
-    /// Whether a message of this length has lost its payload in its own commit, for example to the size limit.
-    fn has_dropped_payload(&self, _channel: &str, _: EntryId, _length: usize) -> bool {
+    /// Whether the commit of a message of this length has left out the message or its payload, for lack of room.
+    fn has_left_out(&self, _channel: &str, _: EntryId, _length: usize) -> bool {
         false
     }
 }

@@ -214,13 +214,12 @@ impl Recorder {
         }
     }
 
-    /// Asks for all entries so far to be written at once, and for the archive to get those of `channel`; `None` without
-    /// a file. The receiver gets a signal when a killed server would not lose them, and is disconnected if the file
-    /// can't take them now.
-    pub(crate) fn commit(&mut self, channel: Option<&str>) -> Option<Receiver<()>> {
+    /// Asks for all changes so far to be written at once; `None` without a file. The receiver gets a signal when they
+    /// are on the disk, and is disconnected if the file can't take them now.
+    pub(crate) fn commit(&mut self) -> Option<Receiver<()>> {
         let writer = self.writer.as_mut()?;
         writer.put();
-        Some(writer.queue.commit(channel))
+        Some(writer.queue.save())
     }
 
     /// Like [`commit`](Self::commit), but all publishers of this iteration share a transaction. Without a file,

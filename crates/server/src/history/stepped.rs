@@ -114,13 +114,7 @@ impl MainLoop {
         self.inbox.take(&mut messages);
         messages.first()?;
         let collect = |effect| effects.borrow_mut().push(effect);
-        let mut driver = Driver {
-            node: &mut self.node,
-            history: &mut self.recorder,
-            push: None,
-            meter: None,
-            run_side_effect: &collect,
-        };
+        let mut driver = Driver::new(&mut self.node, &mut self.recorder, &collect);
         for message in messages {
             drop(driver.handle_message(now, message, &mut execute));
         }

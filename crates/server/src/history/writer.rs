@@ -282,7 +282,7 @@ impl Writer {
     /// The file is complete, and no transaction is open.
     fn succeed(&mut self, is_large: bool) -> Result<(), Trouble> {
         self.policy.succeeded(is_large);
-        self.signal_waiters();
+        self.signal_waiters()?;
         self.counters.set_waiting(None);
         self.store_copies()?;
         opened(&mut self.database)?.tidy()?;
@@ -290,12 +290,12 @@ impl Writer {
         self.limit_log(log)
     }
 
-    /// Call it after a commit or a failure. Returns the size of the write-ahead log.
+    /// Call it after a failure, or after the waiters of a commit have their answers. Returns the size of the write-ahead log.
     fn answer_requests(&mut self) -> u64 {
         if !self.policy.is_complete() {
             self.update_marks();
         }
-        self.signal_waiters();
+        self.pending.waiters.clear();
         if !self.pending.vacuums.is_empty() {
             let result = self.vacuum();
             for reply in self.pending.vacuums.drain(..) {
@@ -308,22 +308,30 @@ impl Writer {
         log
     }
 
-    fn signal_waiters(&mut self) {
-        let database = self.database.as_ref().filter(|_| self.policy.is_complete());
-        for waiter in self.pending.waiters.drain(..) {
-            match (waiter, database) {
-                (Waiter::Thread(signal) | Waiter::Publisher(signal), Some(_)) => {
-                    _ = signal.try_send(())
-                } // It may have given up.
-                (Waiter::Session(mut report), Some(database)) => {
-                    report.last_stored = database.last_stored(&report.commit)
+    /// Answers all waiters. Those who confirm something share one sync, and readers don't wait for it.
+    fn signal_waiters(&mut self) -> Result<(), Trouble> {
+        let waiters = std::mem::take(&mut self.pending.waiters);
+        let Some(database) = self.database.as_mut().filter(|_| self.policy.is_complete()) else {
+            return Ok(());
+        };
+        let (confirming, others): (Vec<_>, _) = waiters.into_iter().partition(Waiter::needs_sync);
+        for waiters in [others, confirming] {
+            if waiters.first().is_some_and(Waiter::needs_sync) {
+                database.sync()?;
+                self.queue.finish_group();
+            }
+            for waiter in waiters {
+                match waiter {
+                    // It may have given up.
+                    Waiter::Thread(signal) | Waiter::Publisher(signal) => _ = signal.try_send(()),
+                    Waiter::Session(mut report) => {
+                        report.last_stored = database.last_stored(&report.commit)
+                    }
+                    Waiter::Repair(copies, report) => self.pending.copies.push((copies, report)),
                 }
-                (Waiter::Repair(copies, report), Some(_)) => {
-                    self.pending.copies.push((copies, report))
-                }
-                (_, None) => {}
             }
         }
+        Ok(())
     }
 
     fn vacuum(&mut self) -> Result<(), String> {

@@ -33,8 +33,8 @@ pub(crate) trait NodeThread {
     /// Counts a request in the metrics of its key.
     fn count_use(&self, result: Result<&Identity, &Rejection>);
 
-    /// Makes the history file commit at once. The receiver gets a signal afterwards. `None` without a file.
-    fn commit(&mut self, channel: Option<&str>) -> Option<Receiver<()>>;
+    /// Makes the history file commit at once. The receiver gets a signal after the sync. `None` without a file.
+    fn commit(&mut self) -> Option<Receiver<()>>;
 
     /// Signals `stored` when the history file contains the messages of a channel.
     fn confirm(&mut self, channel: Name, stored: SyncSender<()>);

@@ -15,7 +15,7 @@ use rustix::fs::{
 use rustix::io::Errno;
 
 use super::owner;
-use crate::keys::BYTES_MAX;
+use crate::keys::READ_MAX;
 use crate::terminal::say;
 use crate::user::User;
 
@@ -194,7 +194,7 @@ fn is_at(file: &File, path: &Path) -> io::Result<bool> {
 
 fn read(file: &File) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
-    match file.take(BYTES_MAX + 1).read_to_end(&mut content)? as u64 > BYTES_MAX {
+    match file.take(READ_MAX + 1).read_to_end(&mut content)? as u64 > READ_MAX {
         true => Err(ErrorKind::FileTooLarge.into()),
         false => Ok(content),
     }
@@ -217,11 +217,12 @@ fn overwrite(file: &File, length: usize, content: &[u8]) -> io::Result<()> {
 
 pub(crate) fn explain(path: &Path, error: &io::Error) -> String {
     let advice = match error.kind() == ErrorKind::PermissionDenied {
-        true if User::CALLER.is_root() => {
-            "give the file to the server's user, who owns its directory"
-        }
-        true => "run this command with sudo",
-        false => "nothing was changed",
+        true if User::CALLER.is_root() => owner::advice_if_denied(
+            &User::current(),
+            "give the file to the server's user, who owns its directory",
+        ),
+        true => "run this command with sudo".to_owned(),
+        false => "nothing was changed".to_owned(),
     };
     format!("can't write to '{}': {error}; {advice}", path.display())
 }

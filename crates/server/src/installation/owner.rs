@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::unit::Unit;
-use super::{SERVICE_DIRECTORY, data_directory};
+use super::{SERVICE_DIRECTORY, data_directory, hint};
 use crate::config::variables::IMAGE_VARIABLE;
 use crate::user::{Ids, LINKS_MAX, User};
 
@@ -42,6 +42,28 @@ pub(crate) fn of_settings(file: &Path) -> Result<User, String> {
         Ok(found) if owner == User::CALLER => of_file(&found),
         _ => Ok(owner),
     }
+}
+
+/// Explains why root lacks permissions, if it works as `user` only because that user owns the
+/// configuration file.
+pub(crate) fn blame_settings(user: &User) -> Option<String> {
+    let file = hint::config_file()?;
+    let is_cause = *user != User::CALLER
+        && of_path(&file).ok()? == User::CALLER
+        && of_settings(&file).ok()? == *user;
+
+    is_cause.then(|| {
+        format!(
+            "this command works as user {}, who owns '{}': unless the server runs as that user, make root the owner",
+            user.ids().user,
+            file.display()
+        )
+    })
+}
+
+/// What to do if `user` is denied access: the `usual` advice, unless the settings are the cause.
+pub(crate) fn advice_if_denied(user: &User, usual: &str) -> String {
+    blame_settings(user).unwrap_or_else(|| usual.to_owned())
 }
 
 /// Returns the path without links, or else the first link on the way that belongs to another user than root.

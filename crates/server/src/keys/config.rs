@@ -1,7 +1,7 @@
 //! The keys of the clients (A1) and of the peers (O1.4).
 
 use mles_common::io::file::NamedFile;
-use mles_common::io::key::{KEY_MAX, bare, key_of, warnings};
+use mles_common::io::key::{KEY_MAX, bare, decode_file, key_of, warnings};
 use mles_common::io::text;
 use mles_sansio::Key;
 
@@ -79,10 +79,8 @@ fn read_file(file: &NamedFile) -> Result<(Option<Key>, Vec<String>), String> {
     let (name, shown) = (&file.name, file.path.display());
     // Room for the mark and the line end, to tell a key of MAX_KEY bytes from a longer one. In UTF-16 ASCII characters have
     // two bytes.
-    let mut bytes = file.read(2 * (MAX_KEY + text::BYTE_ORDER_MARK.len() + 2) as u64)?;
-    if text::is_utf16(&bytes) {
-        bytes = text::decode(&bytes).into_owned();
-    }
+    let bytes = file.read(2 * (MAX_KEY + text::BYTE_ORDER_MARK.len() + 2) as u64)?;
+    let bytes = decode_file(bytes);
     let line = bytes.split(|&b| b == b'\n').next().unwrap_or_default();
     if line.starts_with(b"-----BEGIN ") {
         return Err(format!(
@@ -118,7 +116,6 @@ fn is_key_list(bytes: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Config;
     use crate::test_dir::TestDir;
     use std::path::PathBuf;
 
@@ -216,7 +213,7 @@ mod tests {
                 "MLES_PEER_KEY" => Some(peer_key.into()),
                 _ => None,
             };
-            let config = Config::load(["mles".into()].into_iter(), &env, &|_| Vec::new());
+            let config = crate::config::tests::load_config(["mles".into()].into_iter(), &env);
             assert_eq!(config.unwrap().secrets().1.len(), count);
         }
     }

@@ -3,10 +3,10 @@
 //! No message repeats text of the file, because a key may be in the wrong column. The checks read
 //! a column as it is written, so quotes or percent-encoding mark an unusual name as intended.
 
-use mles_common::io::text::is_blank;
+use mles_common::io::text::{check_line, is_blank};
 use mles_sansio::access::Rule;
 
-use super::line::{Line, QUOTES, is_generated_key};
+use super::line::{QUOTES, is_generated_key};
 use super::permissions::Permissions;
 use super::{dates, fields};
 
@@ -20,6 +20,9 @@ pub(super) fn of_format(bytes: &[u8]) -> Option<String> {
 
 /// Explains an invalid line. `error` is the parser's message, which assumes a line of columns.
 pub(super) fn of_invalid_line(line: &str, error: &str) -> String {
+    if let Err(cause) = check_line(line) {
+        return cause.to_owned();
+    }
     let is_permission = |word: &str| Permissions::parse(word).is_ok();
     let trim = |cell| str::trim_matches(cell, |c: char| c.is_whitespace() || QUOTES.contains(&c));
     for (separator, name) in [(';', "semicolons"), (',', "commas"), ('|', "| signs")] {
@@ -42,14 +45,6 @@ pub(super) fn of_invalid_line(line: &str, error: &str) -> String {
     } else {
         format!("{error}; if this line is a title or a heading, begin it with #")
     }
-}
-
-/// A warning for a comment that hides a rule, in a file that mixes CR and LF as line ends.
-pub(super) fn of_comment(line: &str) -> Option<&'static str> {
-    let mut later = line.split('\r').skip(1);
-    later.any(|text| matches!(Line::parse(text), Ok(Some(_)))).then_some(
-        "the comment includes a key, because it ends with CR alone: save the file with LF as its line end",
-    )
 }
 
 /// A warning for a key that was copied with other parts of its link.

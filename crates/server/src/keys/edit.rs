@@ -3,18 +3,18 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use mles_common::io::text::{self, is_blank};
+use mles_common::io::text::is_blank;
 use mles_sansio::Key;
 use mles_sansio::access::Rule;
 
 use super::line::{is_date, split_at_word};
 use super::survey::{FaultyLine, REVOKED, Survey};
-use super::{BYTES_MAX, KeyList, LINES_MAX, Line, diagnosis, labels, patterns};
-use crate::encoded_text;
+use super::{BYTES_MAX, KeyList, LINES_MAX, Line, READ_MAX, diagnosis, labels, patterns};
+use crate::text_file;
 
 /// The content of a key file, which may have errors.
 pub struct KeyText<'a> {
-    content: &'a [u8],
+    text: String,
     pub(super) shared: Option<&'a Key>,
     pub(super) lines: Survey,
     /// The errors because of which a server accepts no new access from this file.
@@ -38,6 +38,10 @@ impl<'a> Edit<'a> {
         self.changed.insert(rule, revoked);
     }
 
+    fn only_revokes(&self) -> bool {
+        self.added.is_empty() && self.changed.values().all(|rule| rule.is_expired(0))
+    }
+
     fn revokes(&self, line: &FaultyLine) -> bool {
         !line.is_revoked()
             && self
@@ -52,16 +56,16 @@ impl<'a> KeyText<'a> {
     ///
     /// # Errors
     /// The content is not text.
-    pub fn new(content: &'a [u8], shared: Option<&'a Key>) -> Result<Self, String> {
-        let decoded = text::decode(content);
-        if let Some(error) = diagnosis::of_format(&decoded) {
+    pub fn new(content: &[u8], shared: Option<&'a Key>) -> Result<Self, String> {
+        let text = text_file::decode(content);
+        if let Some(error) = diagnosis::of_format(content) {
             return Err(format!("the file {error}"));
         }
         Ok(Self {
-            content,
             shared,
-            lines: Survey::new(&decoded),
-            errors: KeyList::parse_for_server(&decoded, shared)
+            lines: Survey::new(&text),
+            text,
+            errors: KeyList::parse_for_server(content, shared)
                 .err()
                 .unwrap_or_default(),
         })
@@ -104,9 +108,12 @@ impl<'a> KeyText<'a> {
             Some(line) => Err(format!("line {line} does not begin with '{who}'")),
             None => Err(format!(
                 "no line begins with '{who}'; {}",
-                labels::suggestion(self.rules(), who)
-                    .as_deref()
-                    .unwrap_or("mles who shows the keys in use")
+                labels::suggestion(self.rules(), who).as_deref().unwrap_or(
+                    match self.lines.faulty.is_empty() {
+                        true => "mles who shows the keys in use",
+                        false => "the file has an error, which mles --check-config shows",
+                    }
+                )
             )),
         }
     }
@@ -134,23 +141,22 @@ impl<'a> KeyText<'a> {
 
     /// The new content, if a server will read it as intended.
     pub(super) fn apply(&self, edit: &Edit<'_>) -> Result<Vec<u8>, String> {
-        let content =
-            encoded_text::map_lines(self.content, |line| match Line::parse(&readable(line)) {
-                Ok(parsed) => rewrite(line, edit.changed.get(&parsed?.0)?),
-                Err(_) if edit.revokes(&FaultyLine::new(&readable(line))) => {
-                    revoked_forms(line).next()
-                }
-                Err(_) => None,
-            });
+        let content = text_file::map_lines(&self.text, |line| match Line::parse(line) {
+            Ok(parsed) => rewrite(line, edit.changed.get(&parsed?.0)?),
+            Err(_) if edit.revokes(&FaultyLine::new(line)) => revoked_forms(line).next(),
+            Err(_) => None,
+        });
         let added = edit
             .added
             .iter()
             .map(|rule| format!("{}\n", Line(rule.clone())));
-        let content = encoded_text::append(&content, &String::from_iter(added));
-        let after = Survey::new(&text::decode(&content));
-        if content.len() as u64 > BYTES_MAX
-            || !edit.added.is_empty() && after.rules.len() > LINES_MAX
-        {
+        let content = text_file::append(&content, &String::from_iter(added));
+        let after = Survey::new(&text_file::decode(&content));
+        let limit = match edit.only_revokes() {
+            true => READ_MAX,
+            false => BYTES_MAX.max(self.text.len() as u64),
+        };
+        if content.len() as u64 > limit || !edit.added.is_empty() && after.rules.len() > LINES_MAX {
             return Err("the file is full: delete lines that are not used".to_owned());
         }
         // Revoking a line repairs it if its error was the date.
@@ -179,18 +185,15 @@ impl<'a> KeyText<'a> {
     }
 }
 
-fn readable(line: &[u8]) -> String {
-    String::from_utf8_lossy(line).replace('\u{feff}', "")
-}
-
 /// Tries the places where the changed column can be, and lets the parser choose.
-fn rewrite(line: &[u8], target: &Rule) -> Option<Vec<u8>> {
-    let is_target = |line: &Vec<u8>| matches!(Line::parse(&readable(line)), Ok(Some(Line(rule))) if rule == *target);
+fn rewrite(line: &str, target: &Rule) -> Option<String> {
+    let is_target =
+        |line: &String| matches!(Line::parse(line), Ok(Some(Line(rule))) if rule == *target);
     if target.is_expired(0) {
         return revoked_forms(line).find(is_target);
     }
     let list = Vec::from_iter(target.channels.iter().map(patterns::write)).join(",");
-    let words = words(&fields(line));
+    let words = words(fields(line));
     let start = words.get(3)?.start;
     words[3..]
         .iter()
@@ -199,10 +202,10 @@ fn rewrite(line: &[u8], target: &Rule) -> Option<Vec<u8>> {
 }
 
 /// The line with [`REVOKED`] in place of each date, and then as an additional field.
-fn revoked_forms(line: &[u8]) -> impl Iterator<Item = Vec<u8>> {
+fn revoked_forms(line: &str) -> impl Iterator<Item = String> {
     let fields = fields(line);
-    let end = split_at_word(&fields, "name=").0.trim_end().len();
-    let dates = words(&fields)
+    let end = split_at_word(fields, "name=").0.trim_end().len();
+    let dates = words(fields)
         .into_iter()
         .skip(2)
         .filter(move |word| is_date(&fields[word.clone()]));
@@ -213,12 +216,9 @@ fn revoked_forms(line: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     )])
 }
 
-/// The line without its comment. Each byte that is not UTF-8 becomes `?`, so that positions stay valid.
-fn fields(line: &[u8]) -> String {
-    let chunks = line
-        .utf8_chunks()
-        .map(|chunk| chunk.valid().to_owned() + &"?".repeat(chunk.invalid().len()));
-    split_at_word(&String::from_iter(chunks), "#").0.to_owned()
+/// The line without its comment.
+fn fields(line: &str) -> &str {
+    split_at_word(line, "#").0
 }
 
 /// The position of each word.
@@ -233,6 +233,6 @@ fn words(text: &str) -> Vec<Range<usize>> {
     words
 }
 
-fn splice(line: &[u8], range: Range<usize>, new: &str) -> Vec<u8> {
-    [&line[..range.start], new.as_bytes(), &line[range.end..]].concat()
+fn splice(line: &str, range: Range<usize>, new: &str) -> String {
+    [&line[..range.start], new, &line[range.end..]].concat()
 }

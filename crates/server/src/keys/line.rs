@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::Offset;
-use mles_common::io::text::is_blank;
+use mles_common::io::text::{check_line, is_blank};
 use mles_sansio::access::{Channels, Rights, Rule};
 use mles_sansio::{Key, Name};
 use percent_encoding::percent_decode_str;
@@ -33,14 +33,12 @@ pub(super) struct Parsed {
 impl Parsed {
     /// `None` for a comment or an empty line.
     pub(super) fn new(line: &str) -> Result<Option<Self>, Mistake> {
+        check_line(line)?;
         let (line, comment) = split_at_word(line, "#");
         // Whoever writes this wants the key to stop working.
         let start = line.trim_start_matches(is_blank);
         if start.starts_with("//") || start.starts_with(';') {
             return Ok(None);
-        }
-        if line.contains('\0') {
-            return Err("it has NUL bytes, as after a crash: restore the file");
         }
         if line.contains(char::REPLACEMENT_CHARACTER) {
             return Err("it is not in UTF-8: save the file in that encoding");
@@ -200,7 +198,6 @@ impl fmt::Display for Line {
         if let Some(rate) = &rule.rate {
             write!(f, "  rate={}", rate::write(rate))?;
         }
-        // The name comes last, because version 0.1.0 would read a later field as a part of it.
         match &rule.name {
             Some(name) => write!(f, "  name={}", write_name(name)),
             None => Ok(()),

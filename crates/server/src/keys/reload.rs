@@ -18,6 +18,7 @@ use super::survey::Survey;
 use super::{KeyList, about, diagnosis, first_mistake, read_text};
 use crate::inbox::Inbox;
 use crate::program::periodic::{self, Trigger};
+use crate::text_file::decode;
 
 /// Notices changes of the file.
 #[derive(Debug)]
@@ -143,8 +144,9 @@ impl KeysWatch {
         });
         lock(&self.counters.0).is_outdated = list.is_err();
         // A file without any readable line does not tell which keys the operator has deleted.
-        let has_lines =
-            |text: &&Vec<u8>| !text.trim_ascii().is_empty() && diagnosis::of_format(text).is_none();
+        let has_lines = |text: &&Vec<u8>| {
+            !decode(text).trim_ascii().is_empty() && diagnosis::of_format(text).is_none()
+        };
         let text = self.handled.as_ref().ok().filter(has_lines);
         if let Some(text) = text {
             self.digest = digest(text);
@@ -156,7 +158,7 @@ impl KeysWatch {
                     .warnings(&self.file),
             ),
             Err(mistake) => {
-                let narrowed = text.map(|text| narrow(&self.rules, &Survey::new(text)));
+                let narrowed = text.map(|text| narrow(&self.rules, &Survey::new(&decode(text))));
                 let Some(rules) = narrowed.filter(|rules| !rules.iter().eq(self.rules.iter()))
                 else {
                     tracing::warn!("{mistake}; the previous keys stay in use");
@@ -186,7 +188,7 @@ impl KeysWatch {
     }
 }
 
-/// Identifies the decoded text of a key file.
+/// Identifies the content of a key file.
 pub(crate) fn digest(text: &[u8]) -> String {
     let hash = ring::digest::digest(&ring::digest::SHA256, text);
     data_encoding::HEXLOWER.encode(hash.as_ref())

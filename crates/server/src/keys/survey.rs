@@ -1,6 +1,6 @@
 //! Reads each line of a key file by itself, so that an error in one line hides no other line.
 
-use mles_common::io::text::{self, is_blank};
+use mles_common::io::text::is_blank;
 use mles_sansio::Key;
 use mles_sansio::access::Rule;
 use unicode_normalization::UnicodeNormalization;
@@ -18,9 +18,9 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    pub(super) fn new(decoded: &[u8]) -> Self {
+    pub(super) fn new(text: &str) -> Self {
         let mut survey = Self::default();
-        for (number, line) in (1..).zip(text::lossy(decoded).lines()) {
+        for (number, line) in (1..).zip(text.lines()) {
             match Parsed::new(line) {
                 Ok(None) => {}
                 Ok(Some(parsed)) if parsed.disabled.is_none() => {

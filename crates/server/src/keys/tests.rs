@@ -200,6 +200,26 @@ fn mistakes_of_a_whole_file() {
 }
 
 #[test]
+fn a_comment_never_hides_the_lines_after_it() {
+    for end in ["\r", "\0"] {
+        let error = KeyList::parse(
+            format!("a - read x\n# note{end}b - read y\n").as_bytes(),
+            None,
+        )
+        .unwrap_err()
+        .concat();
+        assert!(error.starts_with("line 2: "), "{error}");
+    }
+    for end in ["\r\n", "\u{85}", "\u{2028}", "\u{2029}"] {
+        let text = format!("a - read x\n# note{end}b - read y\n");
+        assert_eq!(
+            KeyList::parse(text.as_bytes(), None).unwrap().lines.len(),
+            2
+        );
+    }
+}
+
+#[test]
 fn warnings() {
     let of = |text: &str| {
         let list = KeyList::parse(text.as_bytes(), Key::new(b"the-shared-key").as_ref());
@@ -236,7 +256,6 @@ fn warnings() {
             "K read a name=Bob\nb K read a name=B%E2%80%8Bob",
             "name in line 1",
         ),
-        ("K read a\n# note\rb K read a", "ends with CR alone"),
     ] {
         let found = of(&format!("a {}\n", rest.replace('K', key)));
         let is_one = found.lines().count() == 1 && !found.contains(key);
@@ -351,7 +370,7 @@ proptest! {
         (rule.name, rule.end) = (Some(name.into()), Some(day * DAY_MICROS));
         let line = Line(rule);
         let text = line.to_string();
-        let list = KeyList::parse(&mles_common::io::text::decode(text.as_bytes()), None);
+        let list = KeyList::parse(text.as_bytes(), None);
         let doubts = list.iter().flat_map(|list| &list.doubts);
         prop_assert_eq!(doubts.filter(|(_, it)| it.starts_with("the name")).count(), 0, "{}", text);
         prop_assert_eq!(list.map(|list| list.lines), Ok(vec![(1, line)]), "{}", text);

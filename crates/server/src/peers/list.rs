@@ -170,15 +170,15 @@ impl SourceState {
             ));
             return found;
         }
-        let bytes = text::decode(bytes);
-        for (text, number) in text::lossy(&bytes).split('\n').zip(1..) {
+        for (text, number) in crate::text_file::decode(bytes).lines().zip(1..) {
+            let checked = text::check_line(text).map_err(str::to_owned);
             let text = text.split('#').next().unwrap_or_default();
             // Accepts list items of YAML and Markdown.
             let text = text.trim_start_matches([' ', '\t', '-', '*']).trim();
-            if text.is_empty() {
+            if text.is_empty() && checked.is_ok() {
                 continue;
             }
-            let peer = address(text, self.source);
+            let peer = checked.and_then(|()| address(text, self.source));
             let mistake = |what: &str| format!("{name}: '{shown}', line {number}: {what}");
             match peer {
                 Err(_) if found.mistakes.len() == MISTAKES_MAX => {

@@ -37,17 +37,12 @@ pub(crate) enum Access {
 
 impl Banner<'_> {
     /// The text. Its last line reports that the server accepts connections. `started_as` is the first argument of the
-    /// program.
-    pub fn text(&self, started_as: Option<OsString>) -> String {
-        self.text_for(started_as, Access::Other, None)
-    }
-
-    /// Like [`Self::text`]. `history` says which messages the server keeps.
-    pub(crate) fn text_for(
+    /// program, and `history` says which messages the server keeps.
+    pub(crate) fn text(
         &self,
         started_as: Option<OsString>,
         access: Access,
-        history: Option<&str>,
+        history: &str,
     ) -> String {
         let hosts = hosts(self.addresses, self.names);
         let host = &hosts[0];
@@ -68,12 +63,10 @@ impl Banner<'_> {
         let mles = program(started_as);
         if access == Access::Invited {
             // mles invite reads the address from the configuration file, but can't see the server's options.
-            let has_file = LOADED
-                .get()
-                .is_some_and(|(settings, _)| settings.file.is_some());
+            let has_file = LOADED.get().is_some_and(|settings| settings.file.is_some());
             let public = LOADED
                 .get()
-                .and_then(|(settings, _)| settings.public_url.clone());
+                .and_then(|settings| settings.public_url.clone());
             let url = if has_file {
                 String::new()
             } else {
@@ -96,9 +89,7 @@ impl Banner<'_> {
         } else if access == Access::Open {
             text += "Access       No key is set, so anyone who can connect can read and publish. See --keys.\n";
         }
-        if let Some(history) = history {
-            text += &format!("History      {history}\n");
-        }
+        text += &format!("History      {history}\n");
         let all: Vec<_> = self.addresses.iter().map(ToString::to_string).collect();
         text + &format!("mles listens on https://{host}/ ({})\n", all.join(", "))
     }
@@ -214,7 +205,7 @@ mod tests {
                 known_here,
                 key: false,
             };
-            let text = banner.text(None);
+            let text = banner.text(None, Access::Other, "off");
             assert!(text.contains("SHA-256 3E:73\n"), "{text}");
             let given = text.contains("--channel lobby --fingerprint 3E:73\n");
             assert_eq!(given, expected, "{text}");
@@ -236,7 +227,7 @@ mod tests {
             (Access::Invited, false),
             (Access::Other, false),
         ] {
-            let text = banner.text_for(None, access, None);
+            let text = banner.text(None, access, "off");
             let warns = text.contains("anyone who can connect can read and publish");
             assert_eq!(warns, is_open, "{text}");
         }

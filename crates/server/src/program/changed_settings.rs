@@ -7,13 +7,13 @@ use mles_sansio::Key;
 
 use crate::config::{KeySource, Settings};
 use crate::program::periodic::{self, Trigger};
-use crate::program::startup::Loader;
+use crate::program::startup::load;
 
-/// Starts a thread that compares the result of `load` with `loaded` whenever it is triggered.
-pub(super) fn watch(loaded: &Settings, load: Loader) -> Result<Trigger, String> {
+/// Starts a thread that compares the current settings with `loaded` whenever it is triggered.
+pub(super) fn watch(loaded: &Settings) -> Result<Trigger, String> {
     STARTED.get_or_init(|| with_keys(loaded.clone()));
     periodic::start("settings", Duration::MAX, move |_| {
-        if let Some(change) = describe(load) {
+        if let Some(change) = describe() {
             tracing::warn!("{change}");
         }
         Duration::MAX
@@ -26,7 +26,7 @@ type Snapshot = Result<(Settings, [Option<Key>; 2]), String>;
 /// The snapshot at the start.
 static STARTED: OnceLock<Snapshot> = OnceLock::new();
 
-fn snapshot(load: Loader) -> Snapshot {
+fn snapshot() -> Snapshot {
     let settings = load().map_err(|exit| {
         let mistake = exit.stderr.lines().next().unwrap_or_default();
         mistake.trim_start_matches("error: ").to_owned()
@@ -46,10 +46,10 @@ fn with_keys(settings: Settings) -> Snapshot {
 }
 
 /// Says what to do if the settings have changed since the start.
-pub(crate) fn describe(load: Loader) -> Option<String> {
+pub(crate) fn describe() -> Option<String> {
     const CHANGED: &str = "settings or keys have changed";
     let started = STARTED.get()?;
-    Some(match (started, snapshot(load)) {
+    Some(match (started, snapshot()) {
         (_, now) if now == *started => return None,
         (Ok((before, _)), Ok((now, _))) if before.archive.summary() != now.archive.summary() => {
             let kept = before.archive.summary();

@@ -2,7 +2,7 @@
 //!
 //! The old program sends its sockets into a socket pair, and calls `exec` with the other end as standard input. That
 //! needs neither fixed descriptor numbers nor `unsafe`. The message is a JSON [`Letter`], and every later version must
-//! read it. A second message carries the [`blocks`]; version 0.2 neither sends nor reads that one.
+//! read it. A second message carries the [`blocks`].
 //!
 //! The state here is global, because it belongs to the process.
 

@@ -10,9 +10,10 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use mles_common::io::text::unquoted;
 use mles_connection::admission::refusals;
 use tracing::Level;
-use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 use writer::LogWriter;
 
@@ -65,59 +66,22 @@ pub fn flush() {
     }
 }
 
-/// Parses `RUST_LOG`: levels, `target=level`, and `mles` for all our packages, separated by commas.
+/// Parses `RUST_LOG`: levels and `target=level`, separated by commas.
 fn filter(wish: &str) -> Option<Targets> {
     // Quotes remain if the variable is set by a file that no shell reads.
-    let around = |c: char| c.is_whitespace() || matches!(c, '"' | '\'');
-    let parts = wish.split([',', ';']).map(|part| part.trim_matches(around));
-    let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
-    if parts.is_empty() {
+    let wish = unquoted(wish);
+    if wish.is_empty() {
         return Some(usual());
     }
-    // tracing treats an unknown word as a target, which would disable all others.
-    let known = |part: &str| {
-        part.contains('=') || part.parse::<LevelFilter>().is_ok() || OWN.contains(&part)
-    };
-    if !parts.iter().all(|part| known(part)) {
-        return None;
-    }
-    let parts: Vec<_> = parts.into_iter().map(of_all).collect();
-    parts.join(",").parse().ok()
+    // An unknown word, such as `warning`, counts as a target, and would silence the server.
+    let is_ours = |target: &str| target.starts_with("mles") || target.starts_with("runtime_");
+    // So does an empty directive, or one that begins with a space.
+    let directives = wish.split(',').map(str::trim).filter(|it| !it.is_empty());
+    let targets: Targets = Vec::from_iter(directives).join(",").parse().ok()?;
+    let has_effect =
+        targets.default_level().is_some() || targets.iter().any(|(target, _)| is_ours(target));
+    has_effect.then_some(targets)
 }
-
-/// Replaces `mles` by the names of all our packages.
-fn of_all(part: &str) -> String {
-    let all = |level: &str| OWN.map(|package| format!("{package}={level}")).join(",");
-    match part.split_once('=') {
-        Some(("mles", level)) => all(level),
-        // The former name of these packages.
-        Some(("runtime_common", level)) => {
-            format!("mles_common={level},mles_connection={level},mles_server={level}")
-        }
-        Some((target, level)) => match FORMER_CRATES
-            .iter()
-            .find_map(|(name, module)| Some((module, target.strip_prefix(name)?)))
-        {
-            Some((module, rest)) => format!("mles_server::{module}{rest}={level}"),
-            None => part.to_owned(),
-        },
-        None if part == "mles" => all("trace"),
-        None => part.to_owned(),
-    }
-}
-
-/// Crates of version 0.1, with the modules of this crate that contain their code.
-const FORMER_CRATES: [(&str, &str); 6] = [
-    ("mles_acme", "acme"),
-    ("mles_engine", "backbone"),
-    ("mles_history", "history"),
-    ("mles_host", "run"),
-    ("mles_push", "push"),
-    ("mles_web", "web"),
-];
-
-/// Target names of our packages, or their beginnings.
-const OWN: [&str; 3] = ["mles", "runtime_smol", "runtime_std"];
 
 fn usual() -> Targets {
     Targets::new().with_default(Level::INFO)
@@ -129,30 +93,12 @@ mod tests {
 
     #[test]
     fn rust_log_values() {
-        let usual = Some(usual());
-        let alike = [
-            ("", "info"),
-            (" , ", "info"),
-            ("info,", "info"),
-            ("warn, ", "warn"),
-            ("INFO", "info"),
-            ("\"warn,mles=debug\"", "warn,mles=debug"),
-            ("warn;mles=debug", "warn,mles=debug"),
-            ("mles_web::proxy=debug", "mles_server::web::proxy=debug"),
-            ("mles", "mles=trace"),
-            ("warn,mles", "warn,mles=trace"),
-        ];
-        assert_eq!(filter(""), usual);
-        for (wish, same) in alike {
-            assert!(
-                filter(wish).is_some() && filter(wish) == filter(same),
-                "{wish}"
-            );
-        }
-        let all = filter("mles").unwrap();
-        assert!(all.would_enable("mles_server::program", &Level::TRACE));
-        assert!(!all.would_enable("other", &Level::ERROR));
-        for unknown in ["warning", "info,verbose", "mles,x"] {
+        assert_eq!(filter(""), Some(usual()));
+        assert_eq!(filter("\"INFO\""), Some(usual()));
+        let ours = filter("warn,mles=debug").unwrap();
+        assert!(ours.would_enable("mles_server::program", &Level::DEBUG));
+        assert!(!ours.would_enable("other", &Level::INFO));
+        for unknown in ["warning", "warn;mles=debug", "mles=verbose"] {
             assert_eq!(filter(unknown), None, "{unknown}");
         }
     }

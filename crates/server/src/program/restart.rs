@@ -80,12 +80,11 @@ impl Restarter {
     /// # Errors
     /// One line that says why a restart would fail.
     pub(crate) fn check(&self) -> Result<Restarted, String> {
-        let mut summary = self.prepare()?;
-        // Only version 0.2 does not take over the blocks.
-        if !summary.to.starts_with("0.2.") {
-            summary.blocks = 0;
-        }
-        Ok(summary)
+        // The next program takes over all blocks.
+        Ok(Restarted {
+            blocks: 0,
+            ..self.prepare()?
+        })
     }
 
     /// The summary counts all blocks as ended. The next program subtracts those that it takes over.

@@ -46,8 +46,8 @@ impl Services {
         let mut reloads = peers::watch::start(&self.config.peering, &self.peers, inbox)?;
         reloads.extend(self.reload);
         reloads.push(watch_certificates(self.certificates)?);
-        if let Some((loaded, load)) = startup::LOADED.get() {
-            reloads.push(changed_settings::watch(loaded, *load)?);
+        if let Some(loaded) = startup::LOADED.get() {
+            reloads.push(changed_settings::watch(loaded)?);
         }
         if let Some(backups) = self.meter.safeguards.backups.get() {
             reloads.extend(backups.clone().start(self.meter.clone())?);

@@ -4,8 +4,7 @@ use std::path::Path;
 
 use data_encoding::{BASE64, BASE64URL_NOPAD};
 use mles_common::io::file::replace;
-use mles_common::io::text;
-use mles_common::tls::pem::{self, Damaged};
+use mles_common::tls::pem::Pem;
 use mles_sansio::push::Subscription;
 use ring::error::Unspecified;
 use ring::hmac;
@@ -51,19 +50,10 @@ impl ServerKey {
     }
 
     fn parse(bytes: Vec<u8>) -> Result<Self, String> {
-        let bytes = pem::of_der(bytes);
-        let text = text::decode(&bytes);
-        let damaged =
-            |Damaged(line)| format!("the block at line {line} has no end or is not base64");
-        let blocks = pem::blocks(&text).map_err(damaged)?;
-        let der = match pem::private_key(&blocks).map_err(damaged)? {
+        let key = Pem::new(&bytes).private_key();
+        let der = match key.map_err(|damage| damage.to_string())? {
             Some(PrivateKeyDer::Sec1(key)) => pkcs8_of_sec1(key.secret_sec1_der()),
             Some(key) => key.secret_der().to_vec(),
-            None if pem::has_other_dashes(&text) => {
-                return Err(
-                    "the lines with BEGIN and END need five plain dashes on both sides".into(),
-                );
-            }
             None => return Err("it contains no private key without a passphrase".into()),
         };
         let pair = EcdsaKeyPair::from_pkcs8(&ES256, &der, &SystemRandom::new());

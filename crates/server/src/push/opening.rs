@@ -58,7 +58,7 @@ impl Opener {
             config: ready.config.clone(),
             host_names: ready.certificates.host_names(),
             meter: ready.meter.clone(),
-            health: ready.admission().health.clone(),
+            health: ready.admission.health.clone(),
             inbox: inbox.clone(),
         }
     }

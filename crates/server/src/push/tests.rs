@@ -1,4 +1,3 @@
-use crate::config::Config;
 use data_encoding::BASE64URL_NOPAD;
 use serde_json::{Value, json};
 
@@ -6,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use mles_sansio::push::{Effect, Services, Stored, Subscription};
+use mles_sansio::push::{Services, Stored, Subscription};
 
 use super::contact::contact;
 use super::counters::PushCounters;
@@ -269,7 +268,7 @@ fn the_contact_is_never_a_local_name() {
         ("", "laptop.a.net", "https://example.org"),
     ] {
         let args = ["mles"].into_iter().chain(options.split_whitespace());
-        let config = Config::load(args.map(Into::into), &|_| None, &|_| Vec::new()).unwrap();
+        let config = crate::config::tests::load_config(args.map(Into::into), &|_| None).unwrap();
         let names: Vec<_> = names.split(' ').map(str::to_owned).collect();
         assert_eq!(contact(&config, &names), expected);
     }

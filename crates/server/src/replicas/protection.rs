@@ -121,9 +121,9 @@ impl Monitor {
     fn update_profile(&self) {
         let mut report = lock(&self.report);
         if let Some(archive) = &self.history.health().archive
-            && archive.has_evicted != report.own.is_full
+            && (archive.has_evicted || archive.is_refusing) != report.own.is_full
         {
-            report.own.is_full = archive.has_evicted;
+            report.own.is_full = !report.own.is_full;
             self.node
                 .inbox
                 .send(Input::Describe(Box::new(report.own.clone())));

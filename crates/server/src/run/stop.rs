@@ -92,7 +92,7 @@ impl Stop {
             false => startup::begin_shutdown(&self.admission, &self.meter),
         }
         self.incoming.refuse_uploads();
-        drop(state); // Sending can block in a program that uses `released`.
+        drop(state);
         self.inbox.send(Event::Shutdown);
     }
 

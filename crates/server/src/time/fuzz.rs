@@ -3,11 +3,11 @@
 use jiff::Timestamp;
 use jiff::tz::{TimeZone, offset};
 
-use super::{Parser, duration, micros, released_duration};
+use super::{Parser, duration, micros, setting_duration};
 
 const NOW: Timestamp = Timestamp::constant(1_700_000_000, 0);
 
-/// An age is never also a date, and means the same as in the released grammar.
+/// An age is never also a date, and means the same as in the settings.
 pub fn age(text: &str) -> bool {
     let Some(age) = duration(text) else {
         return false;
@@ -15,8 +15,8 @@ pub fn age(text: &str) -> bool {
     let parser = Parser::for_request(NOW);
     assert_eq!(parser.absolute(text), None);
     assert!(parser.parse(text).is_some_and(|time| time <= micros(NOW)));
-    if let Some(released) = released_duration(text) {
-        assert_eq!(age.as_millis(), released.as_millis());
+    if let Some(setting) = setting_duration(text) {
+        assert_eq!(age.as_millis(), setting.as_millis());
     }
     true
 }

@@ -3,7 +3,7 @@
 use std::time::SystemTime;
 
 use mles_common::io::file::NamedFile;
-use mles_common::tls::pem::{self, OTHER_DASHES, damaged, no_certificate};
+use mles_common::tls::pem::Pem;
 use x509_parser::parse_x509_certificate;
 
 use crate::tls::Identity;
@@ -43,8 +43,10 @@ impl CertificateFiles {
     pub(super) fn read(&self) -> Content {
         let read = || {
             let right = "the certificate with its issuers' alone";
-            let certificate = self.certificate.read_text(MAX_PEM, right);
-            let private_key = self.private_key.read_text(MAX_PEM, "the private key alone");
+            let certificate = self.certificate.read_whole(MAX_PEM, right);
+            let private_key = self
+                .private_key
+                .read_whole(MAX_PEM, "the private key alone");
             [certificate, private_key]
         };
         let mut last = read();
@@ -79,28 +81,27 @@ impl CertificateFiles {
         let (certificate, private_key) = (&self.certificate, &self.private_key);
         let (name, shown) = (&certificate.name, certificate.path.display());
         let (name_key, shown_key) = (&private_key.name, private_key.path.display());
-        let (pem, key_pem) = (pem::of_der(pem?), pem::of_der(key_pem?));
+        let (pem, key_pem) = (Pem::new(&pem?), Pem::new(&key_pem?));
 
-        let blocks = pem::blocks(&pem).map_err(|damage| damaged(certificate, damage))?;
-        let chain = pem::certificates(&blocks).map_err(|damage| damaged(certificate, damage))?;
+        let chain = pem
+            .certificates()
+            .map_err(|damage| damage.in_file(certificate))?;
         if chain.is_empty() {
-            let hint = match pem::private_key(&blocks) {
-                Ok(Some(_)) => &format!("it holds a private key; {SWAPPED}"),
-                Ok(None) | Err(_) => &no_certificate(&pem, &blocks),
+            let hint = match pem.private_key() {
+                Ok(Some(_)) => format!("it holds a private key; {SWAPPED}"),
+                Ok(None) | Err(_) => pem.advice("CERTIFICATE"),
             };
             return Err(format!("{name}: no certificate in '{shown}': {hint}"));
         }
-        let blocks = pem::blocks(&key_pem).map_err(|damage| damaged(private_key, damage))?;
-        let key = pem::private_key(&blocks).map_err(|damage| damaged(private_key, damage))?;
+        let key = key_pem
+            .private_key()
+            .map_err(|damage| damage.in_file(private_key))?;
         let key = key.ok_or_else(|| {
-            let hint = if let Some(other) = pem::other_kind(&blocks) {
-                format!("it holds {other}")
-            } else if pem::certificates(&blocks).is_ok_and(|found| !found.is_empty()) {
-                format!("it holds a certificate; {SWAPPED}")
-            } else if pem::has_other_dashes(&key_pem) {
-                OTHER_DASHES.to_owned()
-            } else {
-                "give a PEM file with -----BEGIN PRIVATE KEY-----".to_owned()
+            let hint = match key_pem.certificates() {
+                Ok(found) if !found.is_empty() && !key_pem.has_passphrase() => {
+                    format!("it holds a certificate; {SWAPPED}")
+                }
+                Ok(_) | Err(_) => key_pem.advice("PRIVATE KEY"),
             };
             format!("{name_key}: no private key in '{shown_key}': {hint}")
         })?;

@@ -28,16 +28,12 @@ pub struct Hosting {
 
 impl Hosting {
     /// Starts the threads for certificates and for port 80, if the settings ask for them.
+    /// With `has_ntfy`, messages are also published outside `/mles/`.
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn start(ready: &Startup) -> Result<Self, String> {
-        Self::start_with(ready, false)
-    }
-
-    /// With `has_ntfy`, messages are also published outside `/mles/`.
-    pub(crate) fn start_with(ready: &Startup, has_ntfy: bool) -> Result<Self, String> {
-        let (config, admission) = (&ready.config, ready.admission());
+    pub fn start(ready: &Startup, has_ntfy: bool) -> Result<Self, String> {
+        let (config, admission) = (&ready.config, &ready.admission);
         let resolver = ready.certificates.shown();
         let web = Web::new(config, &admission.health)?;
         let mut tls = tls::with_resumption(&tls::server_config(resolver))?;
@@ -67,7 +63,7 @@ impl Hosting {
                 port: tls_port,
                 challenge: Box::new(move |path| challenges.http_answer(path)),
             };
-            redirect.start_with(port, admission, has_ntfy)?;
+            redirect.start(port, admission, has_ntfy)?;
         }
         Ok(Self { tls, web, reload })
     }

@@ -42,11 +42,7 @@ impl Redirect {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn start(self, port: u16, admission: &Arc<Admission>) -> Result<(), String> {
-        self.start_with(port, admission, false)
-    }
-
-    pub(crate) fn start_with(
+    pub fn start(
         self,
         port: u16,
         admission: &Arc<Admission>,
@@ -91,7 +87,7 @@ impl Redirect {
         let service = Service {
             admission,
             client,
-            respond: &|request| Reply::Response(self.respond_with(request, has_ntfy)),
+            respond: &|request| Reply::Response(self.respond(request, has_ntfy)),
             report: &|_| {},
             has_mles: false,
             timeouts: Timeouts::STANDARD,
@@ -100,14 +96,8 @@ impl Redirect {
         lingering_close(socket, None)
     }
 
-    /// Answers a request.
-    #[must_use]
-    pub fn respond(&self, request: &Request<'_, '_>) -> Response {
-        self.respond_with(request, false)
-    }
-
     /// With `has_ntfy`, every path may lead to a channel.
-    fn respond_with(&self, request: &Request<'_, '_>, has_ntfy: bool) -> Response {
+    fn respond(&self, request: &Request<'_, '_>, has_ntfy: bool) -> Response {
         let head = request.head;
         let is_read = is_read(head);
         if let Some(answer) = (self.challenge)(head.path()).filter(|_| is_read) {

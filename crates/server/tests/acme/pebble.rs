@@ -1,5 +1,5 @@
 //! Orders from pebble, a test authority that validates names for real. Debian has it: `apt install pebble`. Then
-//! `cargo test -p mles-acme -- --ignored`.
+//! `cargo test -p mles-server --test acme -- --ignored`.
 //!
 //! Everything listens on 127.0.0.1.
 

@@ -52,7 +52,7 @@ impl History {
         let entries = self.lists.iter().map(|list| list.len());
         content.frames.reserve(entries.sum());
         let mut put = |record: &Record, is_evicted: bool| {
-            if !is_omitted(record) {
+            if !is_omitted(record) && !self.is_repeat(record) {
                 content.frames.push(record.frame.clone()); // J2.2
                 content.evicted_cost += if is_evicted { record.cost() } else { 0 };
             }
@@ -79,9 +79,11 @@ impl History {
             content.own_cost += frame.payload.len() as u64;
             frame
         };
+        let repeats = Vec::from_iter(self.repeats());
         for stored in self.lists.iter_mut().flatten() {
             let frame = match form(&stored.record) {
                 Form::Omitted => continue,
+                Form::Entry | Form::Stub(_) if repeats.contains(&stored.record.id()) => continue, // V7.6
                 Form::Entry => stored.enveloped(),
                 Form::Receipt(number) => own(envelope::receipt(&stored.record, number)),
                 Form::Stub(stub) => own(replay::stub(&stored.record, stub)),

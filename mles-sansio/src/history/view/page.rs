@@ -63,9 +63,10 @@ impl<A: Queries> View<A> {
         let mut previous = 0;
         let holes = self.scan_back(self.current(request.before)?, &mut |mut message| {
             examined_bytes += message.record.frame.payload.len() as u64;
-            let is_match = request
-                .search
-                .is_none_or(|matches| message.stub.is_none() && matches(&message.record));
+            let is_match = !message.is_repeat
+                && request
+                    .search
+                    .is_none_or(|matches| message.stub.is_none() && matches(&message.record));
             let bytes = if is_match {
                 message.apply_stubs(request.stubs)
             } else {

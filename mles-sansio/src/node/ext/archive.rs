@@ -250,7 +250,8 @@ impl Node {
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
         let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));
         let channel = self.cx.channels.by_name(&caller.channel).into_iter();
-        let messages = channel.clone().flat_map(|it| it.history.messages());
+        let histories = channel.clone().map(|it| &it.history);
+        let messages = histories.flat_map(|all| all.messages().filter(|it| !all.is_repeat(it))); // V7.6
         let visible = messages.filter(|it| it.ts >= from.max(expired_before)); // V4.2, V4.5
         let mut messages: Vec<Record> = visible.cloned().collect();
         messages.sort_unstable_by_key(|it| it.order());

@@ -25,7 +25,9 @@ impl Node {
         self.sessions.note_arrival(cx, group, record);
         let member = sender.member();
         let author = self.sessions.author_with_token(cx, group, member, record);
-        if readers.is_restricted {
+        if accepted.is_repeat {
+            // V7.6: only the author learns of it.
+        } else if readers.is_restricted {
             let recipients = (group, member.or(author));
             self.sessions
                 .send_to_permitted(cx, recipients, record, &accepted.frames); // V4.5

@@ -146,7 +146,7 @@ impl FeedProgress {
                 .remaining
                 .takes(&key.channel, record.id(), record.ts, stamp)
                 || stamp < self.start.from;
-            if is_new && !is_deleted {
+            if is_new && !is_deleted && !message.is_repeat {
                 if self.is_out_of_order(&key) {
                     frames.push(Frame::text(GAP_NOTICE));
                 }
@@ -186,7 +186,7 @@ impl FeedProgress {
         if self.end.is_some() {
             return has_gap.then(|| Frame::text(GAP_NOTICE));
         }
-        let held = held(sources).map(|(key, record)| (key, record.ts));
+        let held = held(sources).map(|(key, record, _)| (key, record.ts));
         let newest = held.chain(archive.newest.clone()).max();
         let newest = newest.map(|(key, ts)| {
             let cursor = cx.stamps.cursor(&key.channel, key.id, ts, key.stamp);
@@ -212,13 +212,16 @@ impl FeedProgress {
         let archived = archived.into_iter().filter(|(key, _)| is_due(key));
         let mut archived = BTreeMap::from_iter(archived.map(|row| (id_of(&row.0), row)));
         let mut merged = BTreeMap::new();
-        for (key, record) in held(sources) {
+        for (key, record, mut is_repeat) in held(sources) {
             // An archive without stamps will not offer a late message again, and the window may evict it meanwhile.
             if cx.stamps.are_stored() || horizon.is_none_or(|last| key <= *last) {
-                archived.remove(&id_of(&key));
+                // The archive also knows the first copies that have left the window.
+                let row = archived.remove(&id_of(&key));
+                is_repeat = row.map_or(is_repeat, |(_, row)| row.is_repeat);
             }
             if is_due(&key) && key.stamp >= self.start.from {
-                let message = Archived::from(record.clone()).stamped(key.stamp);
+                let mut message = Archived::from(record.clone()).stamped(key.stamp);
+                message.is_repeat = is_repeat; // V7.6
                 merged.insert(key, message);
             }
         }
@@ -227,11 +230,17 @@ impl FeedProgress {
     }
 }
 
-/// The readable messages of the windows.
-fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record)> {
+/// The readable messages of the windows, and whether each is a repeat.
+fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record, bool)> {
     sources.iter().flat_map(|&(channel, from)| {
         let messages = channel.history.newest_messages();
         let readable = messages.take_while(move |(_, record)| record.ts >= from);
-        readable.map(|(stamp, record)| (FeedKey::new(stamp, record.id(), &channel.name), record))
+        readable.map(|(stamp, record)| {
+            (
+                FeedKey::new(stamp, record.id(), &channel.name),
+                record,
+                channel.history.is_repeat(record),
+            )
+        })
     })
 }

@@ -64,19 +64,32 @@ fn locate_late(
     sources: &[Source<'_>],
 ) -> Option<(Option<Start>, bool)> {
     let date = cursor.ts();
+    let place_after = |name: &str, id, stamp| {
+        (cursor == Cursor::of_late(name, id, date, stamp)).then(|| {
+            let start = Start {
+                from: stamp,
+                is_date: false,
+                known: Vec::from([Cursor::of(name, id, stamp)]),
+            };
+            (Some(start), cx.stamps.run_at(stamp).is_none())
+        })
+    };
+
     let mut candidates = Vec::new();
     for (channel, _) in sources {
         for (_, stamp, record) in channel.history.messages_at(date) {
-            let (name, id) = (&*channel.name, record.id());
-            if cursor == Cursor::of_late(name, id, date, stamp) {
-                let start = Start {
-                    from: stamp,
-                    is_date: false,
-                    known: Vec::from([Cursor::of(name, id, stamp)]),
-                };
-                return Some((Some(start), cx.stamps.run_at(stamp).is_none()));
+            if let Some(place) = place_after(&channel.name, record.id(), stamp) {
+                return Some(place);
             }
-            candidates.push(Cursor::of(name, id, date));
+            candidates.push(Cursor::of(&channel.name, record.id(), date));
+        }
+
+        // A window evicts by date, so the last arrival can be gone. A poller would end at it again and again.
+        let mut losses = channel.history.losses.iter().filter(|mark| mark.ts == date);
+        if let Some(place) =
+            losses.find_map(|mark| place_after(&channel.name, mark.id(), mark.stamp))
+        {
+            return Some(place);
         }
     }
 

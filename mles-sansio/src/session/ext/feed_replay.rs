@@ -77,6 +77,7 @@ impl Feed {
             let visible = channel.history.newest_messages();
             let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
             for (count, (stamp, record)) in (0..).zip(visible) {
+                let is_repeat = channel.history.is_repeat(record); // V7.6
                 let channel = &*channel.name;
                 let it = Candidate {
                     stamp,
@@ -89,7 +90,7 @@ impl Feed {
                     .or(Some(it));
                 // A message that has arrived while the feed waited is not part of the history.
                 let is_wanted = count < last || record.ts > self.opened && self.has_waited; // Z2.3
-                if is_wanted && stamp >= remaining.from {
+                if is_wanted && !is_repeat && stamp >= remaining.from {
                     selected.push(it);
                 }
             }

@@ -37,6 +37,8 @@ pub(crate) struct Numbering {
     /// The ids of the header that were beyond the window at the end of the replay. They are rare.
     pub(super) since: Option<Box<Since>>,
     pub(crate) gets_live_stubs: bool,
+    /// Whether the header contains `"stored":true` (V7.5).
+    wants_reports: bool,
 }
 
 impl Numbering {
@@ -53,6 +55,7 @@ impl Numbering {
             awaits_receipt: None,
             since: None,
             gets_live_stubs: false,
+            wants_reports: request.wants_reports,
         }
     }
 
@@ -134,7 +137,13 @@ impl Sessions {
                     .sent
                     .map_or(numbering.count, |sent| sent.number.get());
                 let line = numbering.gets_live_stubs.then_some(session.group);
-                self.send_in_order(cx, line, conn, envelope::receipt(record, number));
+                let receipt = match numbering.wants_reports
+                    && cx.is_too_large_to_store(session.group, record)
+                {
+                    true => envelope::unstored_receipt(record, number), // V7.5
+                    false => envelope::receipt(record, number),
+                };
+                self.send_in_order(cx, line, conn, receipt);
             }
             DeliveryState::AwaitHistory(_) | DeliveryState::CatchingUp(_) => {
                 numbering.awaits_receipt = numbering.sender.map(|_| record.id());

@@ -1,4 +1,4 @@
-//! The fields that extensions add to the frames of a link. The released types cannot contain them.
+//! The fields that extensions add to the frames of a link.
 
 use core::fmt;
 

@@ -17,6 +17,8 @@ black_box::suite!(
     #[ignore = "needs root: run by .ci/run"]
     a_server_in_an_unusual_place_cannot_choose_what_root_changes,
     #[ignore = "needs root: run by .ci/run"]
+    settings_of_another_owner_are_named_as_the_cause,
+    #[ignore = "needs root: run by .ci/run"]
     a_backup_chooses_nothing_that_root_reads_or_creates,
     #[ignore = "needs root and libfaketime: run by .ci/run"]
     a_full_disk_costs_backups_only_if_the_next_one_then_fits,
@@ -150,6 +152,30 @@ fn a_server_in_an_unusual_place_cannot_choose_what_root_changes(binary: &Binary)
         assert!(!ended.status.success(), "{config}");
         assert_eq!(fs::read_to_string(&secret).unwrap(), SECRET);
     }
+}
+
+fn settings_of_another_owner_are_named_as_the_cause(binary: &Binary) {
+    let [settings, data, disk] = [(); 3].map(|()| private_folder());
+    run("chmod 755", settings.path());
+    let keys = data.file("keys", "bob key-of-bob-0123456789 read *\n");
+    let config = settings.file("mles.toml", format!("keys = '{keys}'"));
+    run("chmod 644", Path::new(&config));
+    run(&format!("chown {USER}"), Path::new(&config));
+
+    let machine = Machine::empty(binary);
+    let revoke = format!("revoke bob --config {config}");
+    let backup = format!("backup {} --config {config}", disk.path().display());
+    for line in [&revoke, &backup] {
+        let said = machine.run(line).stderr.concat();
+        assert!(
+            said.contains(&format!("user {USER}, who owns '{config}'")),
+            "{said}"
+        );
+    }
+
+    run("chown 0", Path::new(&config));
+    machine.run(&revoke).assert_code(3);
+    assert!(fs::read_to_string(&keys).unwrap().contains("1969-12-31"));
 }
 
 fn a_backup_chooses_nothing_that_root_reads_or_creates(binary: &Binary) {

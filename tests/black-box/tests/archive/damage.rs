@@ -263,7 +263,11 @@ fn without_room_for_a_copy_the_file_stays_in_use(binary: &Binary) {
         .unwrap()
         .execute_batch(grow)
         .unwrap();
-    let ballast = disk.0.file("ballast", "x".repeat(900_000));
+    // A process that another test is starting can keep the deleted log open for a moment.
+    let ballast = disk.0.path().join("ballast");
+    until("room for the ballast", || {
+        fs::write(&ballast, "x".repeat(900_000)).is_ok()
+    });
     let server = site.start("--keep 1y");
     server.wait_for_warning(&["is damaged", "keeps trying"]);
     assert!(

@@ -215,7 +215,7 @@ fn a_full_disk_stops_no_delivery(binary: &Binary) {
 /// The samples are the files of d3a7d78 and 69dd6eaa.
 fn earlier_files_migrate(binary: &Binary) {
     let version_1: &[u8] = include_bytes!("../history/version-1.db");
-    let with_sent: &[u8] = include_bytes!("../../../released/69dd6eaa/files/history.db");
+    let with_sent: &[u8] = include_bytes!("../../../stored/69dd6eaa/files/history.db");
     for sample in [version_1, with_sent] {
         let site = Site::new(binary);
         let _ = site.folder.recent_history("history.db", sample);

@@ -24,6 +24,8 @@ fn an_unreadable_log_causes_a_gap(binary: &Binary) {
     let log = site.folder.path().join("history.db-wal");
     fs::remove_file(&log).unwrap();
     fs::create_dir_all(log.join("content")).unwrap();
+    // With the record of synced frames, the server would take that for damage, and salvage the file.
+    fs::write(site.folder.path().join("history.db-lock"), "").unwrap();
 
     let server = site.start("--limit 10");
     post_with(&server, ALICE, "family", b"later", 202);

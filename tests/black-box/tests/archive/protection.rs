@@ -32,7 +32,13 @@ fn copies(site: &Site, server: &Server) -> Value {
 
 fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
     let [site, spare] = [binary; 2].map(Site::new);
-    let start = || site.launch(OPTIONS).below(&[]).start();
+    let config = site.folder.file("mles.toml", "");
+    let start = || {
+        site.launch(OPTIONS)
+            .args(&["--config", &config])
+            .below(&[])
+            .start()
+    };
     let follow = |main: &Server| {
         spare
             .launch(OPTIONS)
@@ -59,13 +65,13 @@ fn a_replica_is_missed_until_it_is_removed(binary: &Binary) {
     let name = copies(&site, &main)[0]["name"].as_str().unwrap().to_owned();
     let remove = |main: &Server| {
         let home = main.home().path().to_str().unwrap();
-        let variables = [
-            ("XDG_DATA_HOME", home),
-            ("MLES_CONFIG", &format!("{home}/mles/mles.toml")),
-        ];
+        let variables = [("XDG_DATA_HOME", home), ("MLES_CONFIG", &config)];
         Tool::start(binary, &["replica", "remove", &name], &variables).wait()
     };
     assert!(mentions(&remove(&main), "still connected"));
+    let mistyped = ["replica", "remove", &name, "--config", "mlse.toml"];
+    let refused = Tool::start(binary, &mistyped, &[]).wait();
+    assert!(mentions(&refused, "does not exist"), "{refused:?}");
     until("the replica is remembered", || {
         is_on_disk(&site.folder.path().join("history.db-replicas.json"), &name)
     });

@@ -24,24 +24,27 @@ const CHANNEL: &str = "open.orders";
 const TOKEN: &str = "k3v9Qm2xTz8LwPa7";
 
 impl Site {
-    /// Runs a client command that must succeed.
-    fn client(&self, server: &Server, line: &str) -> Ended {
+    /// Runs a client command that must end with this exit status.
+    #[track_caller]
+    fn client(&self, server: &Server, line: &str, code: i32) -> Ended {
         let (command, rest) = line.split_once(' ').unwrap();
         let line = format!(
             "{command} {} --insecure --channel {CHANNEL} {rest}",
             server.url()
         );
         let ended = Tool::start(&self.binary, &Vec::from_iter(line.split(' ')), &[]).wait();
-        ended.assert_code(0);
+        ended.assert_code(code);
         ended
     }
 
     /// Reads the messages that have arrived since the last call.
-    fn collect(&self, server: &Server) -> Ended {
+    #[track_caller]
+    fn collect(&self, server: &Server, code: i32) -> Ended {
         let state = self.folder.path().join("state");
         self.client(
             server,
             &format!("sub --name cron --history --state-file {}", state.display()),
+            code,
         )
     }
 }
@@ -84,7 +87,7 @@ fn kill_after_publishing(binary: &Binary, times: usize) {
         let server = site.start(OPTIONS);
         // After this commit, the next regular one is a second away.
         post(&server, ADMIN, "other", "commit");
-        let published = site.client(&server, &format!("pub {order}"));
+        let published = site.client(&server, &format!("pub {order}"), 0);
         drop(server);
         assert!(!mentions(&published, "may not be stored"), "{published:?}");
     }
@@ -116,7 +119,7 @@ fn a_file_that_the_size_limit_drops_is_not_reported_as_stored(binary: &Binary) {
     // The first file would fit into an empty archive.
     for size in [1_000_000, 2 << 20] {
         std::fs::write(&video, photo("video", size)).unwrap();
-        let published = site.client(&server, &format!("pub --file {}", video.display()));
+        let published = site.client(&server, &format!("pub --file {}", video.display()), 4);
         assert!(mentions(&published, "may not be stored"), "{published:?}");
     }
 }
@@ -125,10 +128,10 @@ fn a_file_that_the_size_limit_drops_is_not_reported_as_stored(binary: &Binary) {
 fn a_failed_disk_is_reported_to_the_sender_and_to_a_resuming_reader(binary: &Binary) {
     let site = Site::new(binary);
     let server = site.start("--keep 1y");
-    site.client(&server, "pub first");
-    assert_eq!(site.collect(&server).stdout, ["first"]);
+    site.client(&server, "pub first", 0);
+    assert_eq!(site.collect(&server, 0).stdout, ["first"]);
     server.fail_writes();
-    let published = site.client(&server, "pub lost");
+    let published = site.client(&server, "pub lost", 4);
     assert!(
         mentions(&published, "delivered, but may not be stored"),
         "{published:?}"
@@ -136,10 +139,14 @@ fn a_failed_disk_is_reported_to_the_sender_and_to_a_resuming_reader(binary: &Bin
     server.stop();
 
     let server = site.start("--keep 1y");
+    // The server repeats the gap until the reader has a later message.
+    site.collect(&server, 3);
+    site.collect(&server, 0);
     post(&server, ADMIN, CHANNEL, "last");
-    let collected = site.collect(&server);
+    let collected = site.collect(&server, 3);
     assert_eq!(collected.stdout, ["last"]);
     assert!(mentions(&collected, "may be missing"), "{collected:?}");
+    site.collect(&server, 0);
 }
 
 /// V7.4
@@ -159,18 +166,18 @@ fn a_state_file_drops_the_copy_of_a_lost_message(binary: &Binary) {
     let site = Site::new(binary);
     site.start(OPTIONS).stop().assert_code(0);
     let earlier_file = fs::read(&site.file).unwrap();
-    let runs: [(&[&str], &str); 2] = [
-        (&["order 1"], "order 1"),
-        (&["order 1", "order 2"], "order 2"),
+    let runs: [(&[&str], &str, i32); 2] = [
+        (&["order 1"], "order 1", 0),
+        (&["order 1", "order 2"], "order 2", 3),
     ];
-    for (orders, new_order) in runs {
+    for (orders, new_order, code) in runs {
         fs::write(&site.file, &earlier_file).unwrap();
         let server = site.start(OPTIONS);
         let (mut shop, accepted) = join_as_shop(&server);
         assert_eq!(accepted, 0);
         shop.send_all(orders.iter().copied());
         shop.leave();
-        assert_eq!(site.collect(&server).stdout, [new_order]);
+        assert_eq!(site.collect(&server, code).stdout, [new_order]);
         server.stop().assert_code(0);
     }
 }

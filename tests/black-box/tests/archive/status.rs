@@ -7,6 +7,7 @@ use crate::history::SmallDisk;
 
 black_box::shared!(
     the_size_limit_warns_before_and_after_it_deletes,
+    a_full_archive_refuses_messages_until_it_has_room,
     a_channel_without_its_rule_is_reported_and_counted,
     missing_payloads_are_stubs_until_they_return,
     an_emptied_file_is_reported,
@@ -48,7 +49,7 @@ pub(super) fn problem_in(status: &Value, code: &str) -> Option<String> {
 
 fn the_size_limit_warns_before_and_after_it_deletes(binary: &Binary) {
     let site = Site::new(binary);
-    let server = site.start("--keep forever --keep-bytes 16MiB --limit 1 --metrics 127.0.0.1:0");
+    let server = site.start("--keep 1y --keep-bytes 16MiB --limit 1 --metrics 127.0.0.1:0");
     let upload = || post(&server, ALICE, "family", photo("beach", 4_000_000));
     (0..4).for_each(|_| drop(upload()));
     assert!(
@@ -81,12 +82,35 @@ fn the_size_limit_warns_before_and_after_it_deletes(binary: &Binary) {
     site.problem(&server, "archive_full");
     server.stop();
     for (limit, is_full) in [("16MiB", true), ("32MiB", false)] {
-        let server = site.start(&format!("--keep forever --keep-bytes {limit}"));
+        let server = site.start(&format!("--keep 1y --keep-bytes {limit}"));
         assert_eq!(
             problem_in(&site.status(&server), "archive_full").is_some(),
             is_full
         );
     }
+}
+
+/// V4.8
+fn a_full_archive_refuses_messages_until_it_has_room(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start("--keep forever --keep-bytes 1MiB");
+    let status = |channel: &str, body: &[u8]| {
+        server
+            .request(request(ALICE, &format!("POST {channel}"), body))
+            .status
+    };
+    let large = vec![0xff; 600_000];
+    assert_eq!(status("scans", &large), 200);
+    assert_eq!(status("family", &large), 202);
+    assert_eq!(status("family", b"a text still fits"), 200);
+    assert!(site.problem(&server, "archive_full").contains("not stored"));
+
+    site.control(&server, "erase --channel scans --yes");
+    let archive = || site.status(&server)["archive"].clone();
+    wait_until("the refused file", archive, |archive| {
+        archive["holes"] == 0 && archive["bytes"].as_u64() > Some(600_000)
+    });
+    site.wait_for_end_of(&server, "archive_full");
 }
 
 fn a_channel_without_its_rule_is_reported_and_counted(binary: &Binary) {

@@ -233,17 +233,15 @@ pub(super) fn messages_of_scripts(binary: &Binary) {
     let mut script = server.join("script", "example");
     script.send_all([
         Message::binary(&b"Die T\xfcr kostet 5 \x80"[..]),
-        Message::text("o\0k\0"),
         Message::binary(&b"%PDF-1.4\n\xe2\xe3"[..]),
         Message::binary(&IMAGE[..12]),
     ]);
-    tab.wait_for("document.querySelectorAll('.message').length === 4");
+    tab.wait_for("document.querySelectorAll('.message').length === 3");
     tab.expect(
         "[...document.querySelectorAll('.message')].map((it) => \
          `${it.querySelector('.text')?.textContent ?? ''}|${it.querySelector('a').download}|${it.querySelector('small').textContent}`)",
         [
-            "Die Tür kostet 5 €|message.txt|18 bytes",
-            "ok|message.txt|4 bytes",
+            "Die T\u{fffd}r kostet 5 \u{fffd}|message.txt|18 bytes",
             "|message.pdf|11 bytes",
             "|message.png|12 bytes",
         ],

@@ -5,7 +5,7 @@ use black_box::{Binary, Browser, Server, Tab, TempDir, Tool};
 use super::devices::{TITLES, pair, pairing_link};
 use super::invitations::says;
 use super::pictures::shoot_state;
-use super::released::store_sample;
+use super::stored::store_sample;
 use super::user::{JOINED, ROWS, assert_clean, has, is_shown, leave, next_day, page_of, pick, say};
 
 const KEY: &str = "bobbobbobbobbobbobbobbobbo";
@@ -255,7 +255,7 @@ pub(super) fn two_keys_of_66c5ef0b_are_followed(binary: &Binary) {
     next_day(&tab, &operator.server, "", || {
         store_sample(
             &tab,
-            include_str!("../../../released/66c5ef0b/page/two-keys.json"),
+            include_str!("../../../stored/66c5ef0b/page/two-keys.json"),
         );
     });
     tab.wait_for(&says("toast", "also includes club"));

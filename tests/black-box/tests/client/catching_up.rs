@@ -12,6 +12,8 @@ black_box::shared! {
 
 black_box::once! {
     a_state_file_on_a_private_channel,
+    a_collector_fails_once_after_a_gap,
+    a_collector_of_an_empty_channel_notices_a_restart,
 }
 
 /// Options of a server whose window is much smaller than its archive.
@@ -71,6 +73,35 @@ fn a_state_file_continues_after_each_end(client: &Binary) {
     let rest = run("--history");
     let is_complete = rest.ends_with(&texts(511..=600));
     assert!(is_complete && texts(501..=600).ends_with(&rest), "{rest:?}");
+}
+
+/// V2.2
+fn a_collector_fails_once_after_a_gap(client: &Binary) {
+    let server = Server::start(client, "--limit 10");
+    let options = format!("--history --state-file {}", server.home().file("state", ""));
+    assert!(printed(client, &server, &format!("{options} --json")).is_empty());
+    publish(client, &server.url(), "--lines", lines(1..=15)).assert_code(0);
+
+    let ended = start(client, "sub", &server.url(), &options).wait();
+    ended.assert_code(3);
+    assert_eq!(ended.stdout, texts(6..=15));
+    assert!(printed(client, &server, &options).is_empty());
+}
+
+/// V2.3. The publisher has the collector's name, so its announcement looks like that of the collector's last run.
+fn a_collector_of_an_empty_channel_notices_a_restart(client: &Binary) {
+    let (before, after) = (Server::start(client, ""), Server::start(client, ""));
+    for (name, first_options) in [("all", ""), ("new", " --last 0")] {
+        let state = before.home().file(name, "");
+        let options = format!("--history --state-file {state}");
+        assert!(printed(client, &before, &format!("{options}{first_options}")).is_empty());
+        publish(client, &after.url(), name, "").assert_code(0);
+
+        let ended = start(client, "sub", &after.url(), &options).wait();
+        ended.assert_code(3);
+        assert_eq!(ended.stdout.last().unwrap(), name);
+        assert!(printed(client, &after, &options).is_empty());
+    }
 }
 
 /// D4.2: the position consists of the server's ids.

@@ -31,7 +31,7 @@ fn a_conversation_on_a_terminal(client: &Binary) {
     alice.type_in("Hello B");
     bob.send("bob: are you");
     bob.send(Message::binary(vec![0x1b, 0xff]));
-    alice.screen().wait_for("[2 bytes]");
+    alice.screen().wait_for("[2 B]");
     // Who only presses Enter says nothing.
     alice.type_in("\u{e9}la!\r\r/who\r");
     bob.recv_until("alice: Hello B\u{e9}la!");

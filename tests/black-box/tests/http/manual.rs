@@ -165,15 +165,23 @@ fn examples_work(binary: &Binary) {
         .splitn(6, ' ')
         .last()
         .unwrap();
-    assert!(!command.contains('%'), "cron would cut it there");
-    reader.run(&command.replace("/usr/local/bin/backup", "false"));
+    assert!(
+        !command.replace("\\%", "").contains('%'),
+        "cron would cut it there"
+    );
+    reader.run(
+        &command
+            .replace("\\%", "%")
+            .replace("/usr/local/bin/backup", "false"),
+    );
     assert_eq!(reader.newest("backups"), "backup failed (priority high)");
 
     let command = reader.value("systemd", "ExecStart=");
     reader.run(
         &command
             .replace("%i", "backup.service")
-            .replace("%H", "attic"),
+            .replace("%H", "attic")
+            .replace("%%", "%"),
     );
     assert_eq!(reader.newest("alerts"), "backup.service failed on attic");
 

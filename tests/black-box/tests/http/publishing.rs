@@ -10,7 +10,7 @@ use super::{ask, response};
 shared! {
     all_routes_read_a_request_alike,
     no_route_publishes_a_partial_or_compressed_body,
-    released_requests_keep_their_results,
+    edge_cases_of_requests,
     ntfy_delivers_what_its_clients_send,
     a_text_that_equals_an_announcement_is_not_confirmed,
     parallel_json_stays_within_the_budget,
@@ -121,8 +121,8 @@ fn no_route_publishes_a_partial_or_compressed_body(binary: &Binary) {
     }
 }
 
-/// These requests are close to those above. Version 0.2.0 passes this test too.
-fn released_requests_keep_their_results(binary: &Binary) {
+/// These requests are close to those above.
+fn edge_cases_of_requests(binary: &Binary) {
     let server = Server::start(binary, "--ntfy");
     let list = br#"{"a":[{"h":1,"s":"x"},{"h":2,"s":"y"}],"o":{"z": 1.50, "b": null}}"#;
     let longest = (
@@ -149,7 +149,6 @@ fn released_requests_keep_their_results(binary: &Binary) {
         ("/mles/c/webhook?title=Ring", b"", br#"{"token":"t"}"#, "**Ring**"),
         ("/c?m=M", b"Content-Type: text/csv; charset=latin1\r\n", b"\xfc", "\u{fffd}\0attachment.bin\0\0M\0note"),
         (&longest.0, b"", b"x", &longest.1),
-        ("/c?T=1&Delay=1h&Priority=9", b"", b"x", "x"),
         ("/c?attach=https://h/a", b"Actions: view, Open, https://h/b\r\n", b"x", "x (link https://h/a)"),
         ("/c?filename=a", b"Content-Type: text/plain\r\n", b"\xef\xbb\xbfx", "\u{feff}x\0a\0\0file"),
         ("/", b"", br#"{"topic":"c","message":"a","Message":"b","Email":"e"}"#, "a"),

@@ -23,6 +23,7 @@ black_box::once!(
     the_copy_from_an_interrupted_command_is_removed,
     an_invitation_suits_the_encoding_and_the_short_keys_of_its_file,
     a_near_miss_names_the_label,
+    a_full_file_allows_a_revocation_but_no_new_key,
     concurrent_commands_lose_no_change,
     an_interrupted_write_leaves_the_file_whole,
     a_second_invitation_points_to_grant,
@@ -55,6 +56,35 @@ fn channels_are_granted_and_removed(binary: &Binary) {
     host.run("grant anna --channel xmas --remove")
         .assert_code(3);
     assert_eq!(key_file(&host), before);
+}
+
+fn a_full_file_allows_a_revocation_but_no_new_key(binary: &Binary) {
+    let host = Operated::start(binary, "", "");
+    let room = (8 << 20) - key_file(&host).len();
+    host.append("keys", &"#".repeat(room - 1));
+
+    for (who, key) in [("guest", GUEST), ("anna", ANNA)] {
+        host.output(&format!("revoke {who}"));
+        assert_eq!(host.post(key, "club", "hello").status, 401);
+    }
+    let config = host.folder.path().join("mles.toml");
+    let check = || {
+        start(
+            binary,
+            &format!("--check-config --config {}", config.display()),
+        )
+        .wait()
+    };
+    check().assert_code(0);
+    start(
+        binary,
+        &format!("invite eve --channel club --config {}", config.display()),
+    )
+    .wait()
+    .assert_error("is full");
+
+    host.append("keys", &"#".repeat(200));
+    assert!(check().stderr.concat().contains("is larger than 8MiB"));
 }
 
 fn a_replaced_key_opens_nothing(binary: &Binary) {
@@ -260,13 +290,17 @@ fn an_invitation_suits_the_encoding_and_the_short_keys_of_its_file(binary: &Bina
             .encode_utf16()
             .flat_map(u16::to_le_bytes),
     );
-    for before in [text.into_bytes(), utf16] {
+    for before in [text.clone().into_bytes(), utf16] {
         fs::write(&keys, &before).unwrap();
         let [added, shown] = ["-c a", "--show"]
             .map(|rest| start(binary, &format!("invite bob {rest} --keys {keys}")).wait());
         added.assert_code(0);
         assert_eq!(added.stdout, shown.stdout);
-        assert!(fs::read(&keys).unwrap().starts_with(&before));
+        assert!(
+            fs::read_to_string(&keys)
+                .unwrap()
+                .starts_with(&text.replace('\r', "\n"))
+        );
     }
 }
 

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 
-use black_box::{Binary, Tool, header, wait_until};
+use black_box::{Binary, Terminal, Tool, header, wait_until};
 use serde_json::{Value, json};
 
 use super::{ANNA, GUEST, Operated};
@@ -27,6 +27,7 @@ black_box::once!(
     every_reader_accepts_the_same_times,
     commands_explain_what_they_select,
     erasing_a_message_erases_its_edits,
+    a_message_cannot_imitate_another_channel_of_a_feed,
 );
 
 fn a_flood_is_found_stopped_and_deleted(binary: &Binary) {
@@ -257,6 +258,21 @@ fn who_lists_the_feed_that_kick_closes(binary: &Binary) {
     assert_eq!(it.column("who --channel house.hall", "who"), ["anna"]);
     assert!(it.column("who --channel club", "who").is_empty());
     assert!(it.output("kick --channel house.hall")[0].starts_with("Closed 1 session."));
+}
+
+fn a_message_cannot_imitate_another_channel_of_a_feed(binary: &Binary) {
+    let host = Operated::start(binary, "", "");
+    let text = "21.5\ndoor: open\rdoor: shut";
+    assert_eq!(host.post(ANNA, "lobby", text).status, 200);
+
+    let url = host.server.url();
+    let args = ["sub", &url, "--insecure", "--feed", "lobby", "--history"];
+    let screen = Terminal::start(env!("CARGO_BIN_EXE_foreground"), binary, &args).expect_exit(0);
+    let expected = ["lobby: 21.5", "  door: open\\u{d}door: shut"];
+    assert!(
+        screen.windows(2).any(|lines| lines == expected),
+        "{screen:?}"
+    );
 }
 
 fn commands_explain_what_they_select(binary: &Binary) {

@@ -27,9 +27,12 @@ pub(super) fn cases() -> Vec<Case> {
 /// # Errors
 /// The first mistake, in one line with its file, case and step.
 pub fn read(file: &Path) -> Result<Vec<Case>, String> {
-    let bytes = NamedFile::new("--cases", file).read_text(1 << 20, "a file of cases")?;
-    let text = String::from_utf8(bytes).map_err(|_| "the file is not UTF-8".to_owned());
-    let cases = text.and_then(|text| parse(&text, checked));
+    let bytes = NamedFile::new("--cases", file).read_whole(1 << 20, "a file of cases")?;
+    let bytes = bytes
+        .strip_prefix(mles_common::io::text::BYTE_ORDER_MARK)
+        .unwrap_or(&bytes);
+    let text = str::from_utf8(bytes).map_err(|_| "the file is not UTF-8".to_owned());
+    let cases = text.and_then(|text| parse(text, checked));
     cases.map_err(|error| format!("{}: {error}", file.display()))
 }
 

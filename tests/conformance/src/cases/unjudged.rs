@@ -123,6 +123,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "the tester cannot make the server's archive slow, or make it fail",
     ),
     (
+        "V4.8",
+        "the tester does not know the size limit of the server's archive",
+    ),
+    (
         "V5.5",
         "the tester would have to replace the server's upstream for more than the ten minutes of C1.2",
     ),
@@ -134,6 +138,14 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     (
         "V7.4",
         "the tester cannot restart a server with its stored history",
+    ),
+    (
+        "V7.5",
+        "the tester does not know the size above which the server's history drops a message",
+    ),
+    (
+        "V7.6",
+        "the tester cannot make a server crash before it has stored a message",
     ),
     (
         "V1.6",

@@ -353,7 +353,13 @@ impl Monitor {
                 Content::Echo(field) => format!("the string from `{field}`"),
                 Content::Answer => "the answer".to_owned(),
                 Content::Entry(index) => {
-                    let entry = &self.channels[&name].entries[index];
+                    let entries = &self.channels[&name].entries;
+                    let entry = &entries[index];
+                    // V7.6: each message of a run has its own text, so an equal one is a copy.
+                    let is_message = !entry.is_announcement && !entry.frame.payload.is_empty();
+                    if is_message && entries[..index].iter().any(|it| it.frame == entry.frame) {
+                        continue;
+                    }
                     let comes_later = |(own, frame): &(Conn, Frame)| {
                         *own == conn && split_envelope(&frame.payload).1 == entry.frame.payload
                     };

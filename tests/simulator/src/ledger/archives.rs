@@ -137,6 +137,7 @@ impl Ledger<'_> {
                     .keys()
                     .any(|end| end.origin == id.origin && *end >= id)
         };
+        let may_refuse = keeps[0] == "forever" && self.may_refuse(own.server, now);
         // A message that is deleted later has still replaced the earlier ones in an archive of latest messages.
         let of_channel = self.messages.iter().filter(|it| it.channel == channel);
         let copies = of_channel.flat_map(|message| &message.copies);
@@ -160,6 +161,7 @@ impl Ledger<'_> {
             let is_replaced =
                 keeps[0] == "latest" && successors.clone().any(|later| later > (row.date, id));
             let what = match own.rows.get(&id) {
+                _ if may_refuse => continue,
                 None if !is_evicted(1, id) && Some(row.date) > newest && !is_replaced => "lacks",
                 Some(copy) if row.has_payload && !copy.has_payload && !is_evicted(2, id) => {
                     "lacks the payload of"

@@ -68,7 +68,9 @@ impl Ledger<'_> {
                 continue;
             }
             let mut receipts = message.copies.iter().flat_map(|copy| reader.receipts(copy));
-            if is_archived
+            // A full archive refuses such messages, and never removes them.
+            let is_permanent = self.setup.servers[setup.server].keep[message.channel] == "forever";
+            if (is_archived || is_permanent)
                 && setup.kind == Kind::Pages
                 && !message.may_be_deleted()
                 && self.is_auditor(reader)
@@ -80,9 +82,13 @@ impl Ledger<'_> {
                     format!("lacks m{number}"),
                 );
             }
+            // V7.6: the first copy that a server has represents the message, for example by its date.
+            let arrival = |copy| reader.receipts(copy).map(|receipt| receipt.at).min();
+            let first_arrival = message.copies.iter().filter_map(arrival).min();
             let Some(copy) = message
                 .copies
                 .iter()
+                .filter(|copy| arrival(copy) <= first_arrival)
                 .find(|copy| self.is_owed(reader, message, copy))
             else {
                 continue;

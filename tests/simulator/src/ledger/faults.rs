@@ -1,6 +1,6 @@
 //! What the faults of a run may have destroyed, and thus which exceptions apply.
 
-use super::{Amnesia, Deleted, Ledger, Receipt};
+use super::{Amnesia, Deleted, Ledger, Message, Receipt};
 use crate::plan::{Action, HOUR, SECOND, Time};
 
 impl Ledger<'_> {
@@ -16,9 +16,12 @@ impl Ledger<'_> {
         for step in self.steps.iter().rev().filter(|step| step.target == server) {
             let delay = match (step.action, amnesia) {
                 (Action::SlowDisk | Action::StalledDisk, _)
-                | (Action::Overlap | Action::Crash | Action::Restart, Amnesia::Disk) => SECOND,
+                | (
+                    Action::Overlap | Action::Crash | Action::Restart,
+                    Amnesia::Cache | Amnesia::Disk,
+                ) => SECOND,
                 // A server with a full disk can still leave a mark, but neither sync it nor put it into a backup.
-                (Action::FullDisk, Amnesia::Disk) => 61 * SECOND,
+                (Action::FullDisk, Amnesia::Cache | Amnesia::Disk) => 61 * SECOND,
                 _ => continue,
             };
             if step.at + step.lasts + delay >= since {
@@ -81,7 +84,11 @@ impl Ledger<'_> {
     pub(crate) fn is_undisturbed(&self) -> bool {
         let limits = self.setup.limits;
         let may_lag = limits.outbox < self.bytes || limits.history_bytes < 1 << 20;
-        self.is_calm_until(Time::MAX) && !may_lag && !self.has_step(|action| action >= Action::Quit)
+        let is_too_large = |message: &Message| message.bytes as u64 > limits.channel_bytes; // V7.5
+        self.is_calm_until(Time::MAX)
+            && !may_lag
+            && !self.messages.iter().any(is_too_large)
+            && !self.has_step(|action| action >= Action::Quit)
     }
 
     /// Whether a server could write and read its archive between two times. A writer needs a minute to recover.

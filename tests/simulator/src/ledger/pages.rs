@@ -177,6 +177,7 @@ impl Ledger<'_> {
         copy.receipts.iter().any(|receipt| {
             let saved_at = read_at.min(receipt.at + 3 * SECOND);
             let is_saved = receipt.is_kept
+                && !(self.retention(pages) == "forever" && self.may_refuse(server, saved_at))
                 && self.bytes_until(saved_at) < self.backlog_limit()
                 && self.is_healthy(server, receipt.at, saved_at);
             let is_readable = self.is_healthy(server, read_at, read_at)
@@ -285,6 +286,16 @@ impl Ledger<'_> {
         let limit = self.setup.limits.archive_bytes;
         limit
             .is_some_and(|limit| kept.map(|(message, _)| message.bytes as u64).sum::<u64>() > limit)
+    }
+
+    /// Whether the channels that a server keeps forever may have reached the reserve, at 95 % of its limit (V4.8).
+    pub(crate) fn may_refuse(&self, server: usize, time: Time) -> bool {
+        let keep = &self.setup.servers[server].keep;
+        let permanent = self
+            .accepted_until(time)
+            .filter(|(message, _)| keep[message.channel] == "forever");
+        let bytes: u64 = permanent.map(|(message, _)| message.bytes as u64).sum();
+        (self.setup.limits.archive_bytes).is_some_and(|limit| bytes > limit - limit / 20)
     }
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.

@@ -50,6 +50,7 @@ impl Ledger<'_> {
                 && is_full_replica
                 && !keeps_less
                 && !has_suffered(&[Action::LowSpace, Action::FullDisk])
+                && !self.may_refuse(claim.copy, now)
             {
                 return Err(Violation::new(
                     "a replica reports no lack without a cause",

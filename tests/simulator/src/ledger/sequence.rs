@@ -39,7 +39,9 @@ impl Ledger<'_> {
                 let is_excused = !kind.is_member()
                     && match earlier {
                         Some(earlier) => self.may_go_back(reader, earlier, place),
-                        None => self.may_have_two_ids(message, kind, is_certain),
+                        None => {
+                            kind != Kind::Export && self.may_have_two_ids(message, kind, is_certain)
+                        }
                     };
                 if is_excused {
                     continue;
@@ -131,7 +133,8 @@ impl Ledger<'_> {
             !message.copies[0].receipts[0].is_promised && self.backlog_limit() <= self.bytes;
         let may_be_unread =
             self.has_step(|action| matches!(action, Action::FullDisk | Action::Damage));
-        let knows_first = is_certain || self.is_single() && kind.is_snapshot() && !may_be_unread;
+        // V7.6: a server that has both copies shows only one.
+        let knows_first = is_certain || kind.is_snapshot() && !may_be_unread;
         may_be_dropped
             || !knows_first
             || message.copies.iter().any(|copy| !copy.receipts[0].is_kept)

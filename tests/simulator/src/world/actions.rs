@@ -169,7 +169,7 @@ impl World<'_> {
         }
         // These are the times that the manual promises.
         let (span, amnesia) = if is_power_cut {
-            (10 * SECOND, Amnesia::Disk)
+            (10 * SECOND, Amnesia::Cache)
         } else {
             (2 * SECOND, Amnesia::Memory)
         };

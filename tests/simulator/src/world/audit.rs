@@ -117,7 +117,9 @@ impl World<'_> {
         self.await_protection()?;
         self.activity = 0;
         self.run_for(30 * SECOND);
-        if self.activity > IDLE_ACTIVITY * servers as u64 {
+        // A full archive keeps asking for the copies that it has refused (V4.8).
+        let is_full = (0..servers).any(|server| self.ledger.may_refuse(server, self.now()));
+        if self.activity > IDLE_ACTIVITY * servers as u64 && !is_full {
             return Err(Violation::new(
                 "the network becomes quiet",
                 format!("It took {} steps in 30 s.", self.activity),
@@ -145,13 +147,15 @@ impl World<'_> {
         unaided.and_then(|()| self.compare_archives())
     }
 
-    /// An incomplete comparison is repeated after a pause that grows with its size (V9.3).
+    /// An incomplete comparison is repeated after a pause that grows with its size (V9.3). A full archive
+    /// never completes it (V4.8).
     fn await_repairs(&mut self) {
         let is_incomplete = |node: &Node| node.repairs().any(|repair| repair.is_incomplete);
         let deadline = self.now() + 1200 * SECOND;
         while self
             .processes
             .iter()
+            .filter(|process| !self.ledger.may_refuse(process.server, self.now()))
             .any(|process| process.inspect(is_incomplete) == Some(true))
         {
             assert!(self.now() < deadline, "a repair stays incomplete");

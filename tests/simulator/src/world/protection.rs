@@ -81,9 +81,13 @@ impl World<'_> {
         // A change may have to pass through every server.
         let deadline = self.now() + CONFIRM_TIME * self.servers.len() as Time;
         let is_behind = |coverage: &Coverage| coverage.until.is_none() || coverage.backlog > 0;
+        // V4.8
+        let has_room = |server: &usize| !self.ledger.may_refuse(*server, Time::MAX);
+        let with_room = Vec::from_iter((0..self.servers.len()).filter(has_room));
         while let Some((server, peer, _)) = self
             .protections()
             .iter()
+            .filter(|(server, peer, _)| with_room.contains(server) && with_room.contains(peer))
             .find(|(.., report)| is_behind(&report.there) || is_behind(&report.here))
         {
             if self.now() > deadline {

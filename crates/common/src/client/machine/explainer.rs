@@ -114,6 +114,7 @@ impl Explainer {
                     | End::Done
                     | End::Unproved { .. }
                     | End::Assumed { .. }
+                    | End::NotStored { .. }
                     | End::Refused { .. } => end.to_string(),
                 };
                 Event::Ended { end, why }

@@ -14,9 +14,17 @@ fn machine(adapt: impl FnOnce(&mut ClientConfig), receive: bool) -> Machine {
     Machine::new(config, receive).unwrap()
 }
 
+fn next_action(machine: &mut Machine) -> Option<Action> {
+    let output = machine.next_output()?;
+    let Output::Action(action, _) = output else {
+        panic!("{output:?}");
+    };
+    Some(action)
+}
+
 fn actions(machine: &mut Machine, event: ClientEvent) -> Vec<Action> {
     machine.handle(event);
-    std::iter::from_fn(|| machine.next_action()).collect()
+    std::iter::from_fn(|| next_action(machine)).collect()
 }
 
 fn open(machine: &mut Machine) {
@@ -52,7 +60,7 @@ fn a_full_queue_holds_back_one_message() {
     let again = ConnId(1);
     machine.handle(ClientEvent::Timeout);
     machine.handle(ClientEvent::Opened { conn: again });
-    while machine.next_action().is_some() {}
+    while next_action(&mut machine).is_some() {}
     for text in ["a", "b"] {
         let frame = Frame::text(text);
         machine.handle(ClientEvent::Frame { conn: again, frame });
@@ -60,7 +68,7 @@ fn a_full_queue_holds_back_one_message() {
     assert!(machine.takes_messages());
     assert_eq!(machine.progress().accepted(), 2);
     assert_eq!(
-        machine.next_action(),
+        next_action(&mut machine),
         Some(Action::Send(again, Frame::text("c")))
     );
 }
@@ -79,7 +87,7 @@ fn send_only_clients_get_no_messages() {
 
 #[track_caller]
 fn assert_told(machine: &mut Machine, expected: &str) {
-    let told = std::iter::from_fn(|| machine.next_action());
+    let told = std::iter::from_fn(|| next_action(machine));
     let why = told.filter_map(|action| match action {
         Action::Tell(Event::Waiting { why } | Event::Ended { why, .. }) => Some(why),
         Action::Tell(_)
@@ -153,7 +161,7 @@ fn repeated_closes_without_a_code() {
         let conn = ConnId(conn);
         machine.handle(ClientEvent::Timeout);
         machine.handle(ClientEvent::Opened { conn });
-        while machine.next_action().is_some() {}
+        while next_action(&mut machine).is_some() {}
         let how = Goodbye::Close(1005);
         machine.handle(ClientEvent::Closed { conn, how });
         assert_told(&mut machine, expected);

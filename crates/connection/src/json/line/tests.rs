@@ -1,9 +1,6 @@
 //! The order of fields, and payloads in parts.
 
-use mles_sansio::envelope::{Enveloped, split};
-
 use super::*;
-use crate::json::{begin_feed_message, begin_message, end_message};
 
 const ID: EntryId = EntryId {
     server: 1,
@@ -28,7 +25,7 @@ fn names(line: &str) -> String {
 }
 
 #[test]
-fn each_layout_keeps_its_released_order() {
+fn each_layout_keeps_its_order() {
     let [text, binary] = [Kind::Text, Kind::Binary].map(Content::Payload);
     for (layout, content, expected) in [
         (
@@ -79,31 +76,4 @@ fn a_payload_can_be_divided_anywhere() {
             assert_eq!(out, expected, "divided at {end}");
         }
     }
-}
-
-#[test]
-fn the_released_functions_leave_the_payload_to_the_caller() {
-    let mut out = String::new();
-    begin_message(ID, 0, "ann", Kind::Text, &mut out);
-    out += r#","payload":"hi""#;
-    end_message(true, true, &mut out);
-    assert_eq!(names(&out), "id time uid kind payload replay gap");
-}
-
-#[test]
-fn the_released_line_of_a_feed_begins_with_channel_and_cursor() {
-    let head = r#"{"uid":"ann","ts":0,"at":"000000000001.2","sent":"00000000000000ab.3"}"#;
-    let frame = mles_sansio::Frame::text(format!("{head}\nhi"));
-    let Some(Enveloped::Entry { envelope, .. }) = split(&frame) else {
-        panic!("the envelope is valid");
-    };
-    let mut out = String::new();
-    begin_feed_message(
-        ("c", Cursor::of("c", ID, 0)),
-        &envelope,
-        Kind::Text,
-        &mut out,
-    );
-    end_message(false, false, &mut out);
-    assert_eq!(names(&out), "channel cursor id time uid kind sent replay");
 }

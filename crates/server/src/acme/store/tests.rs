@@ -97,7 +97,7 @@ fn a_folder_that_can_not_be_written() {
 
 #[test]
 fn reads_the_account_and_state_of_commit_d3a7d78() {
-    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/released/d3a7d78/files");
+    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/stored/d3a7d78/files");
     let store = Store::new(Some(&files), "https://localhost:18614/dir");
     let account = store.account().unwrap();
     assert_eq!(

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
 
-use mles_common::io::text;
-
 use super::keys::{ACCESS, Keys, labels, saved, valid};
 use super::swap::parent;
 use super::{Report, Restore};
@@ -31,7 +29,7 @@ impl<'a, 'r> Plan<'a, 'r> {
         keys: Keys,
         report: &'r mut Report,
     ) -> Result<Self, String> {
-        let text = SettingsText(text::lossy(&text::decode(config)).into_owned());
+        let text = SettingsText(crate::text_file::decode(config));
         require_consistency(&text, bundle)?;
         let mut plan = Self {
             text,

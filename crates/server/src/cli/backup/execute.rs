@@ -9,7 +9,7 @@ use super::Options;
 use crate::backup::save::{self, Destination, Saved};
 use crate::backup::{daily, stall};
 use crate::cli::shared::progress::with_progress;
-use crate::cli::shared::server_location::uses_file;
+use crate::cli::shared::server_location::RunningServer;
 use crate::cli::shared::{arguments, key_file};
 use crate::cli::{Arguments, Failure};
 use crate::config::inventory::{self, Inventory};
@@ -45,7 +45,7 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
     } = find(options, env)?;
     let saved = with_progress("Saving the settings", |progress| {
         let _writer = owner.or_caller(directory).enter();
-        let destination = Destination::open(directory, owner, progress)
+        let destination = Destination::open(directory, owner.clone(), progress)
             .map_err(|error| save::explain(directory, &error))?;
         User::CALLER.act(stall::exit_if_stalled)?;
         destination.save_once(&inventory, progress)
@@ -104,6 +104,11 @@ pub(in crate::cli) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Fai
     for damage in &made.damage {
         say(&format!("error: the backup is incomplete: {damage}"));
     }
+    if !made.damage.is_empty()
+        && let Some(cause) = owner::blame_settings(&owner)
+    {
+        say(&format!("note: {cause}"));
+    }
     Ok(key_file::status(made.damage.is_empty()))
 }
 
@@ -132,7 +137,11 @@ struct Found {
 /// Asks the running server, and reads the settings only if none runs. The status is then empty.
 fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     if options.server.is_given() {
-        return Ok(ask(&Client::find(&options.server.resolve(env))?)?);
+        let server = RunningServer {
+            config: options.config,
+            location: options.server,
+        };
+        return Ok(ask(&Client::find(&server.resolve(env)?)?)?);
     }
     let installed = Installation::with_service(options.config, env)?;
     if installed.service.is_some()
@@ -155,7 +164,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
     );
     let mut servers = Client::find_all(&location);
     if installed.is_named {
-        servers.retain(|server| uses_file(server, &installed.config_file));
+        servers.retain(|server| server.uses_file(&installed.config_file) == Ok(true));
     }
     match (&servers[..], file) {
         ([], None) => Err(

@@ -37,7 +37,7 @@ fn coverage(coverage: &CoverageStatus, whose: &str, is_linked: bool) -> String {
         text += &format!(", except in {}", counted(coverage.lacking, "channel"));
     }
     if coverage.is_full {
-        text += ", except what keep-bytes has removed";
+        text += ", except what exceeds keep-bytes";
     }
     if coverage.backlog > 0 {
         text += &format!("; still copying {}", counted(coverage.backlog, "channel"));

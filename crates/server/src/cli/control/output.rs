@@ -1,5 +1,6 @@
 //! Prints tables, JSON lines and figures for the control commands.
 
+pub(in crate::cli) use mles_common::io::units::rough_size as size;
 use std::fmt::Write as _;
 use std::io::{self, BufWriter, Write};
 use std::process::ExitCode;
@@ -90,14 +91,6 @@ pub(in crate::cli) fn table<const N: usize>(
 /// Such as `1 session` or `2 sessions`.
 pub(in crate::cli) fn counted(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
-/// A size in the largest unit in which it is at least 10.
-pub(in crate::cli) fn size(bytes: u64) -> String {
-    let units = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];
-    let unit = units.into_iter().find(|(unit, _)| bytes >= 10 * unit);
-    let (unit, name) = unit.unwrap_or((1, "B"));
-    format!("{} {name}", bytes / unit)
 }
 
 /// A time in the largest unit in which it is at least 2: the number, and the unit's name.

@@ -8,7 +8,6 @@ use crate::control::{Client, ClientFilter, Location};
 use crate::installation::locked_file::LockedFile;
 use crate::keys::Revocation;
 use crate::keys::edit::KeyText;
-use mles_common::io::text;
 use serde_json::json;
 
 use super::output::{counted, report};
@@ -38,7 +37,7 @@ pub(super) fn run(
     let list = Vec::from_iter(numbers.iter().map(usize::to_string)).join(", ");
     let revoked = format!("Revoked {who} ({noun} {list} of {path})");
     let closed = server.and_then(|server| {
-        server.reload_keys(&text::decode(&revocation.content))?;
+        server.reload_keys(&revocation.content)?;
         Ok(open?.saturating_sub(sessions(&server)?))
     });
     let object = json!({"who": who, "lines": numbers, "confirmed": closed.is_ok(), "closed": closed.as_ref().ok()});

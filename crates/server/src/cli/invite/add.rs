@@ -7,13 +7,11 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use mles_common::client::link::Link;
-use mles_common::io::text;
 use mles_sansio::access::{Channels, Rule};
 
 use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
-use crate::encoded_text;
 use crate::installation::hint;
 use crate::installation::locked_file::{LockedFile, remove_leftover};
 use crate::keys::edit::KeyText;
@@ -21,6 +19,7 @@ use crate::keys::labels;
 use crate::keys::{self, KeyList, KeysWatch};
 use crate::program::banner::shell_word;
 use crate::terminal::say;
+use crate::text_file;
 
 pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let mut invitation = command.invitation;
@@ -96,8 +95,8 @@ pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
     let invitation = &command.invitation;
     let (file, who) = (&invitation.file, &invitation.line.0.who);
     remove_leftover(&file.path).inspect(|warning| say(&format!("warning: {warning}")));
-    let content = file.read(2 * keys::BYTES_MAX)?;
-    let list = KeyList::parse(&text::decode(&content), invitation.shared_key.as_ref());
+    let content = file.read(keys::READ_MAX)?;
+    let list = KeyList::parse(&content, invitation.shared_key.as_ref());
     let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;
     let now = key_file::now();
     let rules = list.lines.iter().map(|(_, line)| line);
@@ -181,7 +180,6 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
     let notes = [
         private_note(rule),
         (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
-        (rule.may_moderate || rule.may_list || rule.from.is_some() || rule.rate.is_some()).then(|| "Older servers reject list, moderate, from= and rate=. Upgrade every server that uses this key file.".to_owned()),
         earlier.first().map(|who| format!("The earlier keys of {} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.", Vec::from_iter(earlier.iter().copied()).join(" and "))),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),
@@ -202,16 +200,17 @@ pub(crate) fn with_line(
         shared_key,
         ..
     } = invitation;
-    let parse = |bytes: &[u8]| KeyList::parse(&text::decode(bytes), shared_key.as_ref());
+    let parse = |bytes: &[u8]| KeyList::parse(bytes, shared_key.as_ref());
     let mistake = |mistakes| keys::first_mistake(&keys::about(file, mistakes));
-    let count = match text::decode(before).trim_ascii() {
-        [] => 0,
+    let text = text_file::decode(before);
+    let count = match text.trim_ascii() {
+        "" => 0,
         _ => parse(before).map_err(mistake)?.lines.len(),
     };
     line.0.key = KeyText::new(before, shared_key.as_ref())?.distinct_key()?;
     link.key.clone_from(&line.0.key);
     let heading = if before.is_empty() { keys::HEADING } else { "" };
-    let after = encoded_text::append(before, &format!("{heading}{line}\n"));
+    let after = text_file::append(&text, &format!("{heading}{line}\n"));
     if after.len() as u64 > keys::BYTES_MAX || count == keys::LINES_MAX {
         return Err(format!(
             "'{}' is full: delete lines that are not used",

@@ -42,7 +42,7 @@ fn last_days() {
 fn the_address_comes_from_the_settings() {
     let page = |options: &str| {
         let args = ["mles"].into_iter().chain(options.split_whitespace());
-        let config = Config::load(args.map(Into::into), &|_| None, &|_| Vec::new());
+        let config = crate::config::tests::load_config(args.map(Into::into), &|_| None);
         page_of(&config.unwrap())
     };
     for (options, expected) in [
@@ -121,8 +121,8 @@ fn moderate_and_from() {
 fn channel_names() {
     let load = |options: &str| {
         let line = format!("mles invite bob --keys k --url h {options}");
-        let invitation = Invitation::load(line.split(' ').map(Into::into), &|_| None);
-        invitation.map(|it| it.unwrap().line.0)
+        let invitation = super::load(crate::cli::arguments_of(&line), &|_| None);
+        invitation.map(|command| command.invitation.line.0)
     };
     for name in [
         "-FeDzAAAAAAAAAAAAAAAAA",

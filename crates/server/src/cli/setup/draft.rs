@@ -4,7 +4,6 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::NamedFile;
-use mles_common::io::text;
 
 use super::error;
 use crate::cli::Failure;
@@ -17,7 +16,7 @@ use crate::config::settings;
 use crate::config::units::show_size;
 use crate::config::{Config, Settings};
 use crate::installation::Launcher;
-use crate::{encoded_text, keys, memory};
+use crate::{keys, memory, text_file};
 
 const HEADING: &str = "# Settings of the Mles server. mles --help lists all settings, and mles restart applies changes.\n";
 
@@ -25,7 +24,7 @@ pub(in crate::cli) struct Draft<'a> {
     pub(in crate::cli) path: PathBuf,
     pub(super) before: Vec<u8>,
     /// The content to which the settings are appended.
-    kept: Vec<u8>,
+    kept: String,
     written: Document,
     /// The settings that have become comments.
     retired: Vec<&'static str>,
@@ -49,14 +48,14 @@ impl<'a> Draft<'a> {
         }
         let before = match path.exists() {
             true => NamedFile::new("--config", path)
-                .read(keys::BYTES_MAX)
+                .read(keys::READ_MAX)
                 .map_err(error)?,
             false => Vec::new(),
         };
         Ok(Self {
             path: path.to_owned(),
-            written: Document::parse(&text::decode(&before), path),
-            kept: before.clone(),
+            written: Document::parse(&before, path),
+            kept: text_file::decode(&before),
             before,
             retired: Vec::new(),
             added: Vec::new(),
@@ -73,12 +72,12 @@ impl<'a> Draft<'a> {
     /// Turns a setting into a comment. Fails if the setting has several lines, or comes from a variable.
     pub(super) fn comment_out(&mut self, key: &'static str) -> Option<()> {
         self.retired.push(key);
-        self.kept = encoded_text::map_lines(&self.kept, |line| {
-            Document::parse(text::decode(line).trim_ascii_end(), &self.path)
+        self.kept = text_file::map_lines(&self.kept, |line| {
+            Document::parse(line.as_bytes(), &self.path)
                 .contains(key)
-                .then(|| [b"# ", line].concat())
+                .then(|| format!("# {line}"))
         });
-        self.written = Document::parse(&text::decode(&self.kept), &self.path);
+        self.written = Document::parse(self.kept.as_bytes(), &self.path);
         (!self.written.damaged && !self.is_given(key)).then_some(())
     }
 
@@ -150,7 +149,7 @@ impl<'a> Draft<'a> {
         );
         self.add_memory();
         if cfg!(feature = "history") && config.limit > 0 && config.history_channel_bytes > 0 {
-            self.add("keep", "1y", "Keep messages for a year. A key that may read a channel can also read its older messages.");
+            self.add("keep", "forever", "Keep messages until you delete them. A key that may read a channel can also read its older messages.");
             self.add_history_file(installation, &config);
         }
         Ok(())
@@ -238,8 +237,8 @@ impl<'a> Draft<'a> {
             };
             lines += &format!("\n# {comment}\n{key} = {value}\n");
         }
-        let content = encoded_text::append(&self.kept, &lines);
-        let read = Document::parse(&text::decode(&content), &self.path);
+        let content = text_file::append(&self.kept, &lines);
+        let read = Document::parse(&content, &self.path);
         match !read.damaged
             && self
                 .added

@@ -5,7 +5,6 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::Path;
 use std::process::ExitCode;
 
-use mles_common::io::text;
 use mles_sansio::access::Rule;
 
 use super::SetupCommand;
@@ -145,11 +144,10 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
 }
 
 fn valid_rules(invitation: &Invitation, content: &[u8]) -> Result<Vec<Rule>, String> {
-    let text = text::decode(content);
-    if text.trim_ascii().is_empty() {
+    if crate::text_file::decode(content).trim_ascii().is_empty() {
         return Ok(Vec::new());
     }
-    let list = KeyList::parse(&text, invitation.shared_key.as_ref());
+    let list = KeyList::parse(content, invitation.shared_key.as_ref());
     let list =
         list.map_err(|errors| keys::first_mistake(&keys::about(&invitation.file, errors)))?;
     let now = key_file::now();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Parser;
 use mles_common::client::chat;
 use mles_common::client::link::{self, Link};
-use mles_common::client::secret::Secret;
+use mles_common::client::secret::{Secret, could_be_secret};
 use mles_common::tls::client_trust::parse_fingerprint;
 
 use super::{arguments, hyphens};
@@ -17,12 +17,10 @@ use crate::config::key_variables::CLIENT_KEY;
 use crate::config::layer::Env;
 use crate::config::settings::CLIENT_TIMEOUT;
 use crate::config::{CommandConfig, KeySource, Task};
+use crate::keys::patterns::text_of;
 
 pub(crate) mod common;
 pub(crate) mod task;
-
-/// The commands that are clients.
-pub const CLIENT_COMMANDS: [&str; 3] = ["talk", "pub", "sub"];
 
 /// Parses the arguments of a client. The value of `--channel` may begin with a hyphen, unless it is an option of the
 /// command: after `--channel $UNSET --live`, the client must not join a channel named `--live`.
@@ -77,6 +75,10 @@ pub(crate) fn complete(
         check.mistakes.push(mistake.to_owned());
     }
     let channel = linked.filter(|_| given.is_empty()).unwrap_or(given);
+    let patterns = config.feed.iter().flat_map(|list| list.patterns());
+    if could_be_secret(&channel) || patterns.map(text_of).any(could_be_secret) {
+        return Err(Exit::mistake(SECRET_AS_CHANNEL));
+    }
     if channel.is_empty() && link.address.replace("%25", "%").contains("%23") {
         let mistake =
             "the link was changed on its way: open it in a browser, or ask for the original link";
@@ -165,6 +167,9 @@ fn add_private(link: &mut Link, channel: &str, private: Option<Link>) -> Result<
         (private.secret, private.title, Some(own.to_string()));
     Ok(())
 }
+
+const SECRET_AS_CHANNEL: &str = "the channel's name looks like the secret of a private channel, which the server must not \
+    see: put the secret into MLES_SECRET or the file of --secret-file, or choose another name";
 
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,6 @@ use std::process::ExitCode;
 
 use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
-use mles_common::io::text;
 use mles_sansio::Key;
 use mles_sansio::access::Channels;
 
@@ -84,8 +83,7 @@ pub(crate) fn warn_of_error(error: Option<&str>) {
 
 /// Waits until the server uses the file. Returns a warning if it does not.
 pub(crate) fn confirm(server: &Location, file: &LockedFile) -> Option<String> {
-    let reloaded =
-        Client::find(server).and_then(|server| server.reload_keys(&text::decode(file.content())));
+    let reloaded = Client::find(server).and_then(|server| server.reload_keys(file.content()));
     reloaded
         .err()
         .map(|why| format!("warning: no server has confirmed the change: {why}"))

@@ -1,8 +1,7 @@
 //! The options with which a command finds the control socket of a running server.
 
 use std::ffi::OsString;
-use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 
@@ -32,72 +31,61 @@ pub(crate) struct RunningServer {
     pub(crate) config: Option<PathBuf>,
 
     #[command(flatten)]
-    location: ServerLocation,
+    pub(crate) location: ServerLocation,
 }
 
 impl RunningServer {
-    /// `--port`, `--control` and `MLES_CONTROL` come first. If the settings lead to no running server, only `--config`
-    /// keeps the command from using any other one.
     pub(crate) fn resolve(self, env: Env<'_>) -> Result<Location, Exit> {
-        let usual = self.location.resolve(env);
-        let Location::Search {
-            directories,
-            port: None,
-        } = &usual
-        else {
-            return Ok(usual);
-        };
-        let is_required = self.config.is_some();
-        let Some((installation, settings)) = Installation::read(self.config, env) else {
-            return match is_required {
-                true => Err(Exit::mistakes(&[
-                    "--config: can't read this file".to_owned()
-                ])),
-                false => Ok(usual),
+        let named = self.location.named_file(self.config.clone(), env);
+        if let Some(file) = named {
+            let Some((_, settings)) = Installation::read(Some(file.clone()), env) else {
+                let source = self.config.map_or("MLES_CONFIG", |_| "--config");
+                let error = format!("{source}: can't read '{}'", file.display());
+                return Err(Exit::mistakes(&[error]));
             };
-        };
-
-        let of_settings = settings.control.clone().map(Location::Socket);
-        let mut servers = Vec::from_iter(of_settings.iter().flat_map(Client::find_all));
-        if servers.is_empty() && installation.is_named {
-            servers = Client::find_all(&usual);
-            servers.retain(|server| uses_file(server, &installation.config_file));
+            return Ok(self.location.restrict_to(file, &settings, env));
         }
 
-        Ok(match (&servers[..], of_settings) {
-            ([server], _) => Location::Socket(server.socket().to_owned()),
-            (_, Some(socket)) if is_required => socket,
-            (_, None) if is_required => unused_port(directories.clone(), &settings)?,
-            (_, Some(_) | None) => usual,
-        })
+        let usual = self.location.resolve(env);
+        if !matches!(usual, Location::Search { port: None, .. }) {
+            return Ok(usual);
+        }
+        let control = Installation::read(None, env).and_then(|(_, settings)| settings.control);
+        let of_settings = control.map(Location::Socket);
+        let running = of_settings.filter(|socket| !Client::find_all(socket).is_empty());
+        Ok(running.unwrap_or(usual))
     }
-}
-
-/// Where a stopped server would be, so that the command reports its absence.
-fn unused_port(directories: Vec<PathBuf>, settings: &Settings) -> Result<Location, Exit> {
-    let addresses = settings.config.listen.addresses();
-    let port = addresses.first().map(SocketAddr::port);
-    let location = Location::Search { directories, port };
-    if Client::find_all(&location).is_empty() {
-        return Ok(location);
-    }
-
-    Err(Exit::mistakes(&[
-        "--config: the server on this file's port uses other settings: to choose that server, give --port".to_owned(),
-    ]))
-}
-
-/// Whether a running server has read this configuration file.
-pub(crate) fn uses_file(server: &Client, file: &Path) -> bool {
-    let real = |path: &Path| path.canonicalize().ok();
-    let config = server.status().ok().and_then(|status| status.config);
-    config.is_some_and(|config| real(config.as_ref()) == real(file))
 }
 
 impl ServerLocation {
-    #[cfg(feature = "history")]
     pub(crate) fn is_given(&self) -> bool {
         self.port.is_some() || self.control.is_some()
+    }
+
+    /// The configuration file by which the operator has named the server. `config` is the argument of `--config`.
+    /// `--port` and `--control` override `MLES_CONFIG`, as every option overrides a variable.
+    fn named_file(&self, config: Option<PathBuf>, env: Env<'_>) -> Option<PathBuf> {
+        if config.is_none() && self.is_given() {
+            return None;
+        }
+        let found = Installation::find(config, env).ok()?;
+        found.is_named.then_some(found.config_file)
+    }
+
+    /// Accepts only the server that has read `file`. A port or a socket proves nothing, because two files can name
+    /// the same one.
+    fn restrict_to(self, file: PathBuf, settings: &Settings, env: Env<'_>) -> Location {
+        let places = if self.is_given() {
+            vec![self.resolve(env)]
+        } else {
+            let directories = installation::socket_directories(env);
+            let usual = Location::Search {
+                directories,
+                port: None,
+            };
+            vec![self.resolve_with(settings, env), usual]
+        };
+        Location::Configured { file, places }
     }
 
     /// Without an option, the socket in the server's settings counts.
@@ -108,15 +96,25 @@ impl ServerLocation {
         self.resolve(env)
     }
 
-    /// The same, but among several servers it chooses the one that has read these settings.
-    pub(crate) fn choose_by(self, settings: &Settings, env: Env<'_>) -> Location {
+    /// The same, but among several servers it chooses the one that has read these settings. `config` is the
+    /// argument of `--config`.
+    pub(crate) fn choose_by(
+        self,
+        config: Option<OsString>,
+        settings: &Settings,
+        env: Env<'_>,
+    ) -> Location {
+        if let Some(file) = self.named_file(config.map(PathBuf::from), env) {
+            return self.restrict_to(file, settings, env);
+        }
+
         let location = self.resolve_with(settings, env);
         let mut servers = Client::find_all(&location);
         let Some(file) = settings.file.as_ref().filter(|_| servers.len() > 1) else {
             return location;
         };
 
-        servers.retain(|server| uses_file(server, file));
+        servers.retain(|server| server.uses_file(file) == Ok(true));
         match &servers[..] {
             [server] => Location::Socket(server.socket().to_owned()),
             _ => location,

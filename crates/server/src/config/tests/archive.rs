@@ -22,7 +22,6 @@ fn read_file(text: &str) -> Result<Settings, Vec<String>> {
 #[test]
 fn nothing_is_kept_by_default() {
     let settings = read_settings("", &[HOME]).unwrap();
-    assert_eq!(settings, Settings::from(load("", &[]).unwrap()));
     assert!(settings.archive.retentions.keeps_nothing());
     assert_eq!(settings.archive.bytes, 4 << 30);
 }
@@ -54,9 +53,12 @@ fn options_variables_and_the_file_agree() {
 }
 
 #[test]
-fn a_new_installation_keeps_a_year() {
+fn a_new_installation_keeps_everything() {
     let settings = read_file(include_str!("../../../../../packaging/mles.toml")).unwrap();
-    assert_eq!(settings.archive.retentions.kept("family"), Some(days(365)));
+    assert_eq!(
+        settings.archive.retentions.kept("family"),
+        Some(Retention::Forever)
+    );
 }
 
 #[test]
@@ -111,17 +113,6 @@ fn errors_name_the_remedy() {
         let errors = read_file(text).unwrap_err();
         let is_expected = matches!(&errors[..], [error] if error.contains(expected));
         assert!(is_expected, "{text}: {errors:?}");
-    }
-}
-
-#[test]
-fn a_program_with_only_a_config_rejects_the_other_settings() {
-    for (args, key) in [("--keep 1y", "keep"), ("--control /c", "control")] {
-        let errors = mistakes(load(args, &[HOME]));
-        let expected = format!("--{key} needs a server that supports it");
-        assert!(matches!(&errors[..], [error] if error.starts_with(&expected)));
-        let checked = load(&format!("{args} --check-config"), &[HOME]).unwrap_err();
-        assert!(checked.code == 2 && checked.stderr.contains(&expected));
     }
 }
 

@@ -56,7 +56,7 @@ fn every_setting_has_its_line() {
         .map(|line| line.split(' ').next().unwrap())
         .filter(|key| !["config", "key", "peer-key"].contains(key))
         .collect();
-    let all: Vec<_> = settings::all().flat_map(Setting::names).collect();
+    let all: Vec<_> = settings::all().map(|setting| setting.key).collect();
     assert_eq!(keys, all);
     let table = [
         ("config", "none"),
@@ -192,7 +192,6 @@ fn names_of_files_in_the_file() {
     let expected = format!("{}, {} ({path}:1)", at("sub/c.pem"), at("d.pem"));
     assert_eq!(row(&exit, "tls-cert"), expected);
     assert_eq!(row(&exit, "tls-key"), format!("/k.pem, /l.pem ({path}:2)"));
-    assert_eq!(row(&exit, "key-file"), "f (MLES_KEY_FILE)");
     assert_eq!(row(&exit, "shared-key-file"), "f (MLES_KEY_FILE)");
     assert_eq!(row(&exit, "key"), "set (key-file)");
 }

@@ -37,7 +37,7 @@ fn version() {
         let version = concat!(" ", env!("CARGO_PKG_VERSION"), "\n");
         assert_eq!(print(flag), format!("mles{version}"));
         let arguments = ["/usr/bin/mles-std", flag].map(OsString::from);
-        let exit = Config::load(arguments.into_iter(), &|_| None, &|_| Vec::new());
+        let exit = crate::config::tests::load_config(arguments.into_iter(), &|_| None);
         assert_eq!(exit.unwrap_err().stdout, format!("mles-std{version}"));
     }
 }
@@ -105,7 +105,7 @@ fn brief_help() {
 fn brief_help_of_both_programs_is_short_and_has_three_valid_examples() {
     for program in ["mles", "mles-std"] {
         let arguments = [program, "-h"].map(OsString::from);
-        let exit = Config::load(arguments.into_iter(), &|_| None, &|_| Vec::new());
+        let exit = crate::config::tests::load_config(arguments.into_iter(), &|_| None);
         let brief = exit.unwrap_err().stdout;
         assert!(brief.lines().count() <= 48, "{brief}");
         assert!(brief.lines().all(|line| line.len() <= 80), "{brief}");
@@ -129,7 +129,7 @@ fn brief_help_of_both_programs_is_short_and_has_three_valid_examples() {
 
 #[test]
 fn help_for_a_command() {
-    for command in CLIENT_COMMANDS {
+    for command in ["talk", "pub", "sub"] {
         let text = print(&format!("help {command}"));
         assert!(text.contains(&format!("Usage: mles {command} ")), "{text}");
     }

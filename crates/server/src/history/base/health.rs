@@ -58,6 +58,8 @@ pub(crate) struct Figures {
     pub(crate) was_full: bool,
     /// The same, however long ago that was.
     pub(crate) has_evicted: bool,
+    /// Whether the limit has refused a message recently, and no room was made since.
+    pub(crate) is_refusing: bool,
     /// The number of channels with messages that no rule matches.
     pub(crate) unkept: u64,
     pub(crate) first_unkept: Option<String>,

@@ -1,9 +1,11 @@
 //! Reads all messages of a channel, from the window's table and the archive.
 
 use std::collections::HashSet;
+use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 
-use mles_sansio::Record;
+use mles_sansio::header::announces;
+use mles_sansio::{Record, Sent};
 use rusqlite::OptionalExtension;
 
 use super::archived;
@@ -28,9 +30,11 @@ pub fn export(
         // After a wrong clock, the window's table and the archive can have different dates for a message.
         let in_window = archived::window_ids(&connection, channel)?;
         let mut shown = HashSet::new();
+        let mut recent = RecentlySent::default();
         let mut show = |entry: &Record| {
             let is_repeated = in_window.contains(&entry.id()) && !shown.insert(entry.id());
-            match is_repeated || deleted.iter().any(|range| range.contains(entry.id())) {
+            let is_deleted = deleted.iter().any(|range| range.contains(entry.id()));
+            match is_repeated || is_deleted || recent.has_copy_of(entry, channel) {
                 true => true,
                 false => show(entry),
             }
@@ -60,4 +64,31 @@ pub fn export(
         older.show_before(None, &mut show)?;
         older.finish()
     })
+}
+
+/// Recognises a message that two servers have accepted (V7.6).
+#[derive(Default)]
+struct RecentlySent {
+    /// Each message has a hash of its uid and its payload.
+    recent: HashSet<(Sent, u64)>,
+    /// Replaced by `recent` when that is full.
+    older: HashSet<(Sent, u64)>,
+    hasher: RandomState,
+}
+
+impl RecentlySent {
+    fn has_copy_of(&mut self, entry: &Record, channel: &str) -> bool {
+        if self.recent.len() == 50_000 {
+            self.older = std::mem::take(&mut self.recent);
+        }
+        let is_message = !announces(&entry.frame, &entry.uid, channel);
+        let sent = entry.sent.filter(|_| is_message);
+        let key = sent.map(|sent| {
+            (
+                sent,
+                self.hasher.hash_one((&entry.uid, &entry.frame.payload)),
+            )
+        });
+        key.is_some_and(|key| self.older.contains(&key) || !self.recent.insert(key))
+    }
 }

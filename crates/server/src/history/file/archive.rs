@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `insert`, `write` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
+//! | `repeats` | finds the messages that two servers have accepted |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `skipped` | remembers that nothing was missing before a deleted message |
 //! | `payloads` | turns messages without an intact payload file into stubs |
 //! | `figures`, `notes` | measures the archive for `mles status` |
 //! | `adopt` | copies messages from the window's table, for example at the first start with `--keep` |
 //! | `upkeep` | applies `--keep` and `--keep-bytes`, after the delay of `guard` |
+//! | `room` | refuses messages that a full archive would have to keep forever |
 //! | `read` | implements the core's `Rows` |
 
 use std::collections::BTreeMap;
@@ -37,6 +39,8 @@ mod insert;
 pub(crate) mod notes;
 mod payloads;
 pub(crate) mod read;
+mod repeats;
+pub(crate) mod room;
 pub(crate) mod senders;
 pub(crate) mod skipped;
 #[cfg(test)]
@@ -64,6 +68,7 @@ pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
         connection.execute_batch(SCHEMA)?;
     }
     connection.execute_batch(senders::TABLE)?;
+    connection.execute_batch(repeats::TABLE)?;
     checksum::add_column(connection, "archived")?;
     payload_file::add_column(connection)?;
     stamps::add_column(connection, "archived")?;
@@ -107,7 +112,7 @@ impl Archive {
             adopt::adopt(tables, true)?;
             adopt::forget_deferred(tables)
         })?;
-        archive.omissions.has_adopted_holes = count_holes() > holes;
+        archive.omissions.has_new_holes = count_holes() > holes;
         connection.execute_batch("COMMIT")?;
         archive.files.settle(connection)?;
         Ok(Some(archive))
@@ -119,8 +124,11 @@ impl Archive {
         work: impl FnOnce(&mut Tables<'_>) -> Result<T, Trouble>,
     ) -> Result<T, Trouble> {
         let mut tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+        tables.room.limit = i64::try_from(self.settings.bytes).unwrap_or(i64::MAX);
+        tables.room.permanent = self.upkeep.size();
         let result = work(&mut tables)?;
-        self.omissions.lacks_payload |= tables.omissions.lacks_payload;
+        self.omissions.lacks_room |= tables.omissions.lacks_room;
+        self.omissions.has_new_holes |= tables.omissions.has_new_holes;
         self.omissions
             .restored
             .append(&mut tables.omissions.restored);
@@ -163,26 +171,28 @@ impl Archive {
             if turn.has_unknown_hole || is_backdated {
                 tables.add_unknown_hole(unknown_until)?;
             }
-            tables.insert_all(&messages)
+            tables.insert_or_refuse(&messages)
         })
     }
 
     /// Counts messages of the window's table as stored, until [`add`](Self::add) or the next start archives them.
-    /// Returns false if they can't wait, because the node has to learn that one of them is deleted.
+    /// `earlier` are those that wait already. Returns false if the messages can't wait, because the node has to learn
+    /// that one of them is deleted, or because the archive may have no room for them.
     pub(crate) fn defer(
         &mut self,
         connection: &Connection,
-        messages: &[Stored],
+        (earlier, messages): (&[Stored], &[Stored]),
     ) -> Result<bool, Trouble> {
         if !tombstones::refuse(connection, &mut Vec::from_iter(messages))?.is_empty() {
             return Ok(false);
         }
         self.with_tables(connection, |tables| {
-            messages
-                .iter()
-                .try_for_each(|message| adopt::defer(tables, message))
-        })?;
-        Ok(true)
+            let has_room = tables.take_room_for(&Vec::from_iter(earlier.iter().chain(messages)))?;
+            for message in messages.iter().filter(|_| has_room) {
+                adopt::defer(tables, message)?;
+            }
+            Ok(has_room)
+        })
     }
 
     /// Call it after a step of a deletion, which has retired payload files and freed this many bytes.

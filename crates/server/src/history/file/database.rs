@@ -61,6 +61,8 @@ pub(crate) struct Database {
     window_bytes: u64,
     /// The node's stamps at its start, until the first commit has stored them.
     pub(crate) unstored_stamps: Option<String>,
+    /// Whether all commits are known to be on the disk.
+    is_synced: bool,
     hasher: RandomState,
     machine: Machine,
 }
@@ -138,6 +140,7 @@ impl Database {
             limit: u64::MAX,
             window_bytes: 0,
             unstored_stamps: None,
+            is_synced: false,
             hasher: RandomState::new(),
         })
     }
@@ -221,7 +224,16 @@ impl Database {
             self.record_stamps(state, false)?;
         }
         self.connection.prepare_cached("COMMIT")?.execute([])?;
-        self.unstored_stamps = None;
+        (self.unstored_stamps, self.is_synced) = (None, false);
+        Ok(())
+    }
+
+    /// Waits until all commits are on the disk.
+    pub(crate) fn sync(&mut self) -> Result<(), Trouble> {
+        if !self.is_synced {
+            self.flusher.sync_log(&self.connection)?;
+            self.is_synced = true;
+        }
         Ok(())
     }
 

@@ -17,7 +17,8 @@ use crate::history::base::platform::Machine;
 /// Syncs committed transactions to the disk, and copies a long write-ahead log into the database.
 #[derive(Debug)]
 pub(crate) struct Flusher {
-    log: Arc<Mutex<OpenLog>>,
+    log: Arc<OpenLog>,
+    connection: Arc<Mutex<Connection>>,
     machine: Machine,
     thread: Option<JoinHandle<()>>,
     /// The error of the last request.
@@ -32,7 +33,8 @@ impl Flusher {
         machine: &Machine,
     ) -> Result<Self, Trouble> {
         Ok(Self {
-            log: Arc::new(Mutex::new(OpenLog::new(path, connection)?)),
+            log: Arc::new(OpenLog::new(path)?),
+            connection: Arc::new(Mutex::new(connection)),
             machine: machine.clone(),
             thread: None,
             trouble: Arc::default(),
@@ -49,21 +51,28 @@ impl Flusher {
             return Ok(false);
         }
         self.wait()?;
-        let log = self.log.clone();
+        let (log, connection) = (self.log.clone(), self.connection.clone());
         let (machine, trouble) = (self.machine.clone(), self.trouble.clone());
-        let run = move || *lock(&trouble) = lock(&log).flush(&machine, copies).err();
+        let run = move || *lock(&trouble) = log.flush(&lock(&connection), &machine, copies).err();
         self.thread = self.machine.in_background(Box::new(run))?;
         Ok(true)
     }
 
-    /// Syncs what was committed until now, on the caller's thread.
-    pub(crate) fn sync_log(&self) -> Result<(), Trouble> {
-        lock(&self.log).sync(&self.machine)
+    /// Syncs what was committed until now, on the caller's thread and with the caller's connection. It costs one wait
+    /// for the disk, because the next request syncs the record in the lock file.
+    pub(crate) fn sync_log(&self, connection: &Connection) -> Result<(), Trouble> {
+        self.log.sync(connection, &self.machine)?;
+        // The system reports a failed write only once, perhaps to the other thread.
+        self.take_error()
     }
 
     /// Waits for the last request.
     pub(crate) fn wait(&mut self) -> Result<(), Trouble> {
         let _ = self.thread.take().map(JoinHandle::join);
+        self.take_error()
+    }
+
+    fn take_error(&self) -> Result<(), Trouble> {
         lock(&self.trouble).take().map_or(Ok(()), Err)
     }
 }
@@ -77,39 +86,44 @@ impl Drop for Flusher {
 /// The files stay open, so that a record never describes another log that has taken this one's place.
 #[derive(Debug)]
 struct OpenLog {
-    connection: Connection,
     path: PathBuf,
     file: Option<File>,
     lock_file: File,
 }
 
 impl OpenLog {
-    fn new(database: &Path, connection: Connection) -> Result<Self, Trouble> {
+    fn new(database: &Path) -> Result<Self, Trouble> {
         let log = Self {
-            connection,
             path: log_of(database),
             file: File::open(log_of(database)).ok(),
             lock_file: File::options().write(true).open(lock_of(database))?,
         };
         if Synced::read(database).is_none() {
             log.record(Synced::default());
+            log.sync_record();
         }
         Ok(log)
     }
 
-    fn flush(&self, machine: &Machine, copies: bool) -> Result<(), Trouble> {
-        self.sync(machine)?;
+    fn flush(
+        &self,
+        connection: &Connection,
+        machine: &Machine,
+        copies: bool,
+    ) -> Result<(), Trouble> {
+        self.sync(connection, machine)?;
+        self.sync_record();
         if copies
-            || checkpoint(&self.connection, "NOOP")? * i64::from(PAGE_SIZE)
+            || checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE)
                 >= machine.scale().of(COPY_BYTES) as i64
         {
-            checkpoint(&self.connection, "PASSIVE")?;
+            checkpoint(connection, "PASSIVE")?;
         }
         Ok(())
     }
 
-    fn sync(&self, machine: &Machine) -> Result<(), Trouble> {
-        let committed = self.committed();
+    fn sync(&self, connection: &Connection, machine: &Machine) -> Result<(), Trouble> {
+        let committed = self.committed(connection);
         machine.sync_log(&self.path)?;
         if let Some(synced) = committed {
             self.record(synced);
@@ -118,10 +132,10 @@ impl OpenLog {
     }
 
     /// `None` if the log is empty, or starts again just now.
-    fn committed(&self) -> Option<Synced> {
+    fn committed(&self, connection: &Connection) -> Option<Synced> {
         let file = self.file.as_ref()?;
         let salt = salt_of(file)?;
-        let frames = checkpoint(&self.connection, "NOOP").ok()?.try_into().ok()?;
+        let frames = checkpoint(connection, "NOOP").ok()?.try_into().ok()?;
         (salt_of(file)? == salt).then_some(Synced { salt, frames })
     }
 
@@ -130,6 +144,10 @@ impl OpenLog {
         if let Err(error) = synced.write(&self.lock_file) {
             tracing::debug!("--history-file: can't write to the lock file: {error}");
         }
+    }
+
+    fn sync_record(&self) {
+        let _ = self.lock_file.sync_data(); // An outdated record only claims too little.
     }
 }
 

@@ -46,28 +46,44 @@ pub(crate) struct Files {
     pub(super) machine: Machine,
     /// Whether `pending` may contain a file.
     is_unsettled: bool,
-    /// Whether the last payload was left out for lack of space.
-    is_short_of_space: Arc<AtomicBool>,
+    pub(super) shortage: Arc<Shortage>,
+}
+
+/// Tells other threads that the archive may have left out their messages.
+#[derive(Debug, Default)]
+pub(crate) struct Shortage {
+    /// Whether the last payload was left out for lack of disk space.
+    pub(crate) is_short_of_space: AtomicBool,
+    /// Whether the size limit has refused a message in this run.
+    pub(crate) has_refused: AtomicBool,
+    /// Whether it has refused a message recently, and no room was made since.
+    pub(crate) is_full: AtomicBool,
 }
 
 impl Files {
     /// For the history file at `path`.
-    pub(crate) fn new(path: &Path, is_short_of_space: Arc<AtomicBool>, machine: &Machine) -> Self {
+    pub(crate) fn new(path: &Path, shortage: Arc<Shortage>, machine: &Machine) -> Self {
         Self {
             folder: folder_of(path),
             log: log_of(path),
             machine: machine.clone(),
             is_unsettled: true,
-            is_short_of_space,
+            shortage,
         }
     }
 
     pub(crate) fn create(&self) -> io::Result<()> {
-        let mut folders = DirBuilder::new();
-        folders
+        let pending = self.folder.join(PENDING);
+        if pending.is_dir() {
+            return Ok(());
+        }
+        DirBuilder::new()
             .recursive(true)
             .mode(0o700)
-            .create(self.folder.join(PENDING))
+            .create(pending)?;
+        // A power cut must not remove the new folders together with confirmed files.
+        File::open(&self.folder)?.sync_all()?;
+        File::open(self.folder.join(".."))?.sync_all()
     }
 
     pub(crate) fn has_space(&self) -> io::Result<bool> {
@@ -78,7 +94,10 @@ impl Files {
     pub(crate) fn write(&mut self, id: FileId, payload: &[u8]) -> io::Result<bool> {
         self.create()?;
         let is_short = !self.has_space()?;
-        let was_short = self.is_short_of_space.swap(is_short, Ordering::Relaxed);
+        let was_short = self
+            .shortage
+            .is_short_of_space
+            .swap(is_short, Ordering::Relaxed);
         if is_short {
             if !was_short {
                 tracing::warn!(

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use rusqlite::Connection;
 use super::archive::read::Channel;
 use super::connection::connect_to_locked;
 use super::findings::Findings;
+use super::payloads::Shortage;
 use super::trouble::Trouble;
 use crate::history::base::location::{folder_of, identity};
 use crate::history::base::unavailable::Unavailable;
@@ -29,7 +29,7 @@ pub(crate) struct ReadPool {
     pub(crate) folder: PathBuf,
     state: Mutex<State>,
     returned: Condvar,
-    pub(crate) is_short_of_space: Arc<AtomicBool>,
+    pub(crate) shortage: Arc<Shortage>,
     pub(crate) findings: Findings,
 }
 
@@ -63,7 +63,7 @@ impl ReadPool {
             folder: folder_of(path),
             state: Mutex::default(),
             returned: Condvar::new(),
-            is_short_of_space: Arc::default(),
+            shortage: Arc::default(),
             findings: Findings::default(),
         }
     }

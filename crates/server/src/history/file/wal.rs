@@ -41,8 +41,7 @@ impl Synced {
     }
 
     pub(crate) fn write(self, lock_file: &File) -> io::Result<()> {
-        lock_file.write_all_at(&[&self.salt[..], &self.frames.to_be_bytes()].concat(), 0)?;
-        lock_file.sync_data()
+        lock_file.write_all_at(&[&self.salt[..], &self.frames.to_be_bytes()].concat(), 0)
     }
 }
 
@@ -228,7 +227,7 @@ mod tests {
         };
         assert!(!is_damage_at(&commit_three(), 100));
         let synced = commit_three().len();
-        database.flusher.sync_log().unwrap();
+        database.flusher.sync_log(&connection).unwrap();
         let log = commit_three();
         for offset in (0..60)
             .chain((60..log.len()).step_by(499))
@@ -250,7 +249,7 @@ mod tests {
         fs::write(lock_of(&path), "").unwrap();
         assert!(is_damage_at(&log, 100));
         // An earlier version may use the file next.
-        database.flusher.sync_log().unwrap();
+        database.flusher.sync_log(&connection).unwrap();
         assert!(Synced::read(&path).is_some());
         drop((connection, database));
         assert!(Synced::read(&path).is_none());

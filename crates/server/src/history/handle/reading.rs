@@ -206,7 +206,7 @@ impl Reading<'_> {
             else {
                 return None;
             };
-            Some(result.map(|()| thread.commit(None)))
+            Some(result.map(|()| thread.commit()))
         });
         let commit = answer.flatten().ok_or(STOPPING)??;
         // After an error, the message itself is deleted, and clients drop a copy anyway (E4.1).

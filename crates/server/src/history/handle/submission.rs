@@ -11,7 +11,7 @@ use mles_sansio::publish::{Caller, Published, Rejection};
 use super::History;
 
 /// How long an answer waits for the history file.
-pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
+pub(crate) const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The same for an upload, which may take a slow disk many seconds.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(20);
@@ -19,7 +19,7 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(20);
 /// A message that the node has accepted.
 pub(crate) struct Outcome {
     pub(crate) published: Published,
-    /// Whether the message would survive the end of the process, if the server has a history file (Q3.5).
+    /// Whether the message is on the disk, if the server has a history file (Q3.5).
     pub(crate) is_stored: bool,
 }
 
@@ -56,7 +56,7 @@ impl History {
             && let Ok(Ok(published)) = &answer
             && let Some((_, reader)) = self.archive(&channel)
         {
-            is_stored = !reader.has_dropped_payload(&channel, published.id, length); // Q3.5
+            is_stored = !reader.has_left_out(&channel, published.id, length); // Q3.5
         }
         Some(answer.ok()?.map(|published| Outcome {
             published,

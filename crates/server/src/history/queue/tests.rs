@@ -56,7 +56,9 @@ fn a_flood_leaves_only_the_window_in_the_queue() {
     let flood = (1..=FLOOD).map(|number| stored(number, 200));
     let all: Vec<_> = [quiet].into_iter().chain(flood).collect();
     for it in &all {
-        let _ = node.restore(now, &it.channel, it.record.clone());
+        let (channel, record) = (it.channel.clone(), it.record.clone());
+        node.step(now, mles_sansio::Input::Restore { channel, record })
+            .for_each(drop);
     }
     let queue = Queue::default();
     queue.put(&mut batch(all.clone()), node.uid());
@@ -91,7 +93,8 @@ fn a_list_starts_over_when_dates_are_corrected() {
         let Stored {
             channel, record, ..
         } = stored(number, 1);
-        let _ = node.restore(Now { mono, unix: 1 }, &channel, record);
+        let input = mles_sansio::Input::Restore { channel, record };
+        node.step(Now { mono, unix: 1 }, input).for_each(drop);
     }
     let correction = DateCorrection {
         channel: "room".into(),

@@ -8,7 +8,9 @@ use crate::inbox::Inbox;
 
 #[derive(Debug)]
 pub(crate) enum Waiter {
+    /// A thread that is about to read the file.
     Thread(SyncSender<()>),
+    /// A thread that is about to confirm a message or a deletion.
     Publisher(SyncSender<()>),
     Session(Report),
     /// The writer stores these copies after the commit.
@@ -42,6 +44,12 @@ impl Waiter {
     #[cfg(feature = "history")]
     pub(crate) fn reads_archive(&self) -> bool {
         matches!(self, Self::Thread(_) | Self::Repair(..))
+    }
+
+    /// Whether its answer promises that something is on the disk.
+    #[cfg(feature = "history")]
+    pub(crate) fn needs_sync(&self) -> bool {
+        matches!(self, Self::Publisher(_) | Self::Session(_))
     }
 
     pub(crate) fn is_urgent(&self) -> bool {

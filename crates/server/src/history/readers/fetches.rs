@@ -1,6 +1,7 @@
 //! Answers the node's fetches from this server's file.
 
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, Sender};
 
 use mles_common::io::thread::lock;
@@ -54,12 +55,13 @@ pub(crate) fn answer_fetch(pool: &ReadPool, mut fetch: Fetch, queue: &Queue) -> 
         false if fetch.is_for_feed() || fetch.is_for_names() => flush_feed(queue, &fetch),
         false => flush(queue, &fetch.channel, fetch.waited),
     };
-    if fetch.precedes_copies()
-        && queue
+    let is_disk_low = || {
+        queue
             .machine
             .free_space(&pool.folder)
             .is_ok_and(|free| free < FREE_MIN)
-    {
+    };
+    if fetch.precedes_copies() && (pool.shortage.is_full.load(Ordering::Relaxed) || is_disk_low()) {
         fetch.stubs = Some(INLINE_MAX as u64);
     }
     let query = |connection: &Connection| {

@@ -10,7 +10,7 @@ use mles_sansio::internal::{Found, Queries, Visitor};
 use super::{FileReader, Payload};
 use crate::history::base::selection::{Candidate, Filter};
 use crate::history::base::unavailable::Unavailable;
-use crate::history::file::archive::figures;
+use crate::history::file::archive::{figures, room};
 use crate::history::file::payloads::INLINE_MAX;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::purge;
@@ -73,10 +73,16 @@ impl FileReader for ReadPool {
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {
-        length <= INLINE_MAX || !self.is_short_of_space.load(Ordering::Relaxed)
+        length <= INLINE_MAX || !self.shortage.is_short_of_space.load(Ordering::Relaxed)
     }
 
-    fn has_dropped_payload(&self, channel: &str, id: EntryId, length: usize) -> bool {
+    fn has_left_out(&self, channel: &str, id: EntryId, length: usize) -> bool {
+        let is_missed = |connection: &_| room::is_missed(connection, channel, id);
+        if self.shortage.has_refused.load(Ordering::Relaxed)
+            && self.read(false, is_missed).unwrap_or(true)
+        {
+            return true;
+        }
         if length <= INLINE_MAX {
             return false;
         }

@@ -64,7 +64,7 @@ impl RemoteArchive {
             .ok_or("--archive-server needs a peer key")?;
         let archive = Arc::new(Self {
             retentions: retentions.clone(),
-            client: Client::new(address, key, ready.peers().clone()),
+            client: Client::new(address, key, ready.peers.clone()),
         });
         let (sender, fetches) = channel();
         let fetches = Arc::new(Mutex::new(fetches));

@@ -45,7 +45,7 @@ pub(super) struct Care {
     next_measurement: Instant,
     /// `None` until the file is open.
     next_check: Option<Instant>,
-    /// If the archive has left out payloads: when to look for free space.
+    /// If the archive has left out payloads or messages: when to look for free space.
     pub(super) next_restore: Option<Instant>,
     next_salvage: Instant,
     /// It doubles with each salvage, so that a dying disk is not filled with copies.
@@ -134,13 +134,14 @@ impl Writer {
         Ok(())
     }
 
-    /// When space has returned, the next commit takes the omitted payloads from the window's table.
+    /// When space has returned, the next commit takes the omitted payloads and messages from the window's table.
     fn restore_payloads(&mut self, now: Instant) -> Result<(), Trouble> {
         if self.care.next_restore.is_none_or(|at| now < at) {
             return Ok(());
         }
         self.care.next_restore = Some(now + RESTORE_INTERVAL);
-        if opened(&mut self.database)?.has_space_for_payloads() {
+        let is_full = (self.counters.health().archive.as_ref()).is_some_and(|it| it.is_refusing);
+        if !is_full && opened(&mut self.database)?.has_space_for_payloads() {
             self.care.next_restore = None;
             self.missed_kept.get_or_insert_default();
             drop(self.queue.commit(None));

@@ -100,7 +100,7 @@ impl Writer {
             .commits_during_comparison(now, !self.pending.waiters.is_empty())
         {
             self.commit()?;
-            self.signal_waiters();
+            self.signal_waiters()?;
             opened(&mut self.database)?.begin(&[])?;
         }
         self.queue.inbox.send(Message::ListHistory);

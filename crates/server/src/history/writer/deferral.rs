@@ -70,7 +70,7 @@ impl Writer {
     /// Commits the transaction, which contains the new entries.
     pub(super) fn commit_deferred(&mut self, now: Instant) -> Result<(), Trouble> {
         let (database, turn) = (opened(&mut self.database)?, &mut self.pending.turn);
-        if !database.defer(&turn.messages[self.deferral.messages..])? {
+        if !database.defer(turn.messages.split_at(self.deferral.messages))? {
             return self.commit();
         }
         database.commit()?;

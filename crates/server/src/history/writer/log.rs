@@ -29,7 +29,7 @@ impl Writer {
         if is_keeping && log > self.log_limit {
             database.flusher.wait()?;
             self.queue.finish_turn(0);
-            database.flusher.sync_log()?;
+            database.sync()?;
             self.queue.finish_turn(0);
         }
         if log > LOG_KEPT {

@@ -125,7 +125,7 @@ impl Writer {
         if !self.marks.existing.is_empty() && is_current && self.queue.is_saved() {
             // The record of the loss must survive a power cut before its mark goes.
             if opened(&mut self.database)
-                .and_then(|database| database.flusher.sync_log())
+                .and_then(|database| database.sync())
                 .is_err()
             {
                 return;

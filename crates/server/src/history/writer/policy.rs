@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 /// Between two transactions. A killed server loses what came since the last one.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
-/// From a transaction until it is on the disk. A power cut loses what came since.
+/// From a transaction until it is on the disk. A power cut loses what came since, unless it was confirmed.
 const SYNC_INTERVAL: Duration = Duration::from_secs(7);
 /// Time without new messages after which the whole log is copied, as people may copy the file without it.
 const COPY_AFTER: Duration = Duration::from_secs(10 * 60);

@@ -35,15 +35,15 @@ impl Writer {
             .as_mut()
             .map(|database| database.take_omissions())
             .unwrap_or_default();
-        if has_hole || omissions.has_adopted_holes {
+        if has_hole || omissions.has_new_holes {
             self.report_failure();
         }
         if has_hole {
             self.queue.inbox.send(Input::Repair); // V9.3
-        } else if omissions.lacks_payload {
+        } else if omissions.lacks_room {
             self.queue.inbox.send(Input::RepairLater);
         }
-        if omissions.lacks_payload {
+        if omissions.lacks_room {
             self.care
                 .next_restore
                 .get_or_insert(self.queue.machine.now() + RESTORE_INTERVAL);

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use data_encoding::HEXLOWER_PERMISSIVE as HEX;
-use mles_common::io::text;
 use mles_sansio::push::{Stored, Subscription};
 use serde_json::{Value, json};
 
@@ -59,14 +58,11 @@ pub(crate) fn read(path: &Path) -> Result<Option<Content>, String> {
     let Some(bytes) = file::read(path)? else {
         return Ok(None);
     };
-    // Decoding changes some characters that names may contain, so UTF-8 is taken as it is.
-    let mut text = match text::is_utf16(&bytes) {
-        true => text::decode(&bytes).into_owned(),
-        false => bytes
-            .strip_prefix(text::BYTE_ORDER_MARK)
-            .unwrap_or(&bytes)
-            .to_vec(),
-    };
+    let (text, _, is_invalid) = encoding_rs::UTF_8.decode(&bytes);
+    if is_invalid {
+        return Err(file::damaged(path, "it is not UTF-8"));
+    }
+    let mut text = text.into_owned().into_bytes();
     remove_last_comma(&mut text);
     let file = serde_json::from_slice::<Value>(&text);
     let file = file.map_err(|error| file::damaged(path, &error.to_string()))?;

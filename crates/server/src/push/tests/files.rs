@@ -25,16 +25,12 @@ fn the_key_opens_in_other_forms() {
     let dir = TestDir::new();
     let read = |bytes: &[u8]| ServerKey::open(&dir.file("push.key", bytes), false);
     let public = read(KEY.as_bytes()).unwrap().public();
-    let indented = format!("key: |\n  {}", KEY.replace('\n', "\n  "));
     let sec1 = include_str!("../samples/push-sec1.key");
-    for bytes in encodings(KEY)
-        .into_iter()
-        .chain([indented.into(), sec1.into()])
-    {
+    for bytes in encodings(KEY).into_iter().chain([sec1.into()]) {
         assert_eq!(read(&bytes).unwrap().public(), public);
     }
     let error = read(format!("\n\n{}", &KEY[..100]).as_bytes()).err();
-    assert!(error.unwrap().contains("at line 3"));
+    assert!(error.unwrap().contains("has no end"));
 }
 
 #[test]
@@ -134,11 +130,20 @@ fn the_sample_subscriptions_open() {
     };
     let mut node = Node::new(config, &Seed([0; 32]));
     let services = Services::new(vec!["localhost:1".into()]);
-    let stored = stored.subscriptions().into_iter().map(|it| it.subscription);
-    drop(node.enable_push(Now::default(), services, stored.collect()));
-    let [Effect::Unsubscribed(keyless), Effect::Subscribed(kept)] = node.push_effects() else {
-        panic!("{:?}", node.push_effects());
+    let input = mles_sansio::push::Input::Enable {
+        services,
+        server_id: 0,
+        stored: stored.subscriptions(),
     };
+    let outputs = Vec::from_iter(node.step(Now::default(), input));
+    let [
+        mles_sansio::Output::Push(mles_sansio::push::Output::Dormant(keyless, _)),
+        mles_sansio::Output::Push(mles_sansio::push::Output::Subscribed(kept)),
+    ] = &outputs[..]
+    else {
+        panic!("{outputs:?}");
+    };
+    let (keyless, kept) = (&keyless.subscription, &kept.subscription);
     assert_eq!((&*keyless.uid, &*keyless.channel), ("Zoë", "book \"club\""));
     assert_eq!((&*kept.uid, kept.renewed), ("alice", 1_800_000_001_000_000));
 }

@@ -100,13 +100,13 @@ impl Follower {
         let (address, history_file) =
             needed.ok_or("--replica-invitation needs --peer and --keep")?;
         if let Some(fingerprint) = Access::read(history_file).fingerprint {
-            ready.peers().trust.vouch(fingerprint);
+            ready.peers.trust.vouch(fingerprint);
         }
         Ok(Arc::new(Self {
             invitation: Invitation::read(invitation)?,
             address: address.clone(),
             history_file: history_file.clone(),
-            peers: ready.peers().clone(),
+            peers: ready.peers.clone(),
 
             peer_key: ready.node.config().peering.key.clone(),
             state: Mutex::new((State::Outdated, Instant::now())),

@@ -38,7 +38,7 @@ impl Invitation {
             Address::parse(&invitation.url()).ok().map(|_| invitation)
         };
         // A narrow terminal adds white space, and a sentence adds punctuation.
-        let line = text::lossy(&text::decode(bytes)).replace(text::is_blank, "");
+        let line = text::decode(bytes).replace(text::is_blank, "");
         let line = line
             .trim_end_matches(['.', ',', ';', '!'])
             .trim_matches('`');

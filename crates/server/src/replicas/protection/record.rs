@@ -87,7 +87,7 @@ impl Record {
             return Ok(Self::default());
         }
         let bytes = NamedFile::new("--history-file", path).read(BYTES_MAX)?;
-        serde_json::from_slice(&text::decode(&bytes)).map_err(|error| {
+        serde_json::from_str(&text::decode(&bytes)).map_err(|error| {
             format!(
                 "'{}' is damaged ({error}); delete it, and restart the server",
                 path.display()

@@ -160,9 +160,13 @@ impl Direction<'_> {
             ..
         } = self;
         if coverage.is_failing {
+            let problem = match self.holder_profile.is_full {
+                true => "a full archive, a disk or a clock",
+                false => "a disk or a clock",
+            };
             let text = format!(
                 "{holder} can't copy all messages of {owner}. Run 'mles status' on both servers, and fix any problem \
-                 with a disk or a clock."
+                 with {problem}."
             );
             return Some(("replica_failing", text));
         }
@@ -200,7 +204,7 @@ impl Direction<'_> {
         }
         let mut text = format!("{holder} lacks data of {owner}: {}.", items.join("; "));
         let is_payload = |(_, lack): &(Name, Lack)| matches!(lack, Lack::Payload { .. });
-        if coverage.examples.iter().any(is_payload) {
+        if coverage.examples.iter().any(is_payload) && !self.holder_profile.is_full {
             text += " Give both servers the same --memory and --max-message.";
         }
         if !coverage.examples.iter().all(is_payload) {
@@ -221,7 +225,7 @@ impl Direction<'_> {
             || holder_profile.keep_bytes < self.owner_profile.keep_bytes;
         (holder_profile.is_full && keeps_less).then(|| {
             let limit = show_size(holder_profile.keep_bytes);
-            let text = format!("{holder} has reached its --keep-bytes of {limit}, so it may lack old messages and files of {owner}. Raise that limit.");
+            let text = format!("{holder} has reached its --keep-bytes of {limit}, so it may lack messages and files of {owner}. Raise that limit.");
             ("replica_full", text)
         })
     }

@@ -121,7 +121,7 @@ fn reports_each_problem_once_unless_requested() {
     let mut bench = Bench::new();
     let first = bench.shown();
     let good = fs::read(bench.path("CERT")).unwrap();
-    let damaged = "warn --tls-cert: 'CERT' is a damaged PEM file: the block in line 1 has no end or is not base64: get the file again; \
+    let damaged = "warn --tls-cert: 'CERT' is a damaged PEM file: a block has no end or is not base64, or its BEGIN and END are not on lines of their own: get the file again; \
         the old certificate stays in use";
     fs::write(bench.path("CERT"), &good[..200]).unwrap();
     assert_eq!(bench.look(false), [damaged]);

@@ -37,10 +37,7 @@ impl Channels {
                 ));
             }
         };
-        let answer = self
-            .history
-            .as_ref()
-            .and_then(|it| it.answer(&channel, query));
+        let answer = self.history.answer(&channel, query);
         let answer =
             answer.ok_or_else(|| Response::text(404, "This server does not keep the channel."))?;
         let body = Bytes::from(wire::compose_answer(&answer.map_err(unavailable)?));

@@ -134,7 +134,7 @@ pub(super) fn sequence_id(head: &Head<'_>) -> Option<Vec<u8>> {
 }
 
 /// Like [`option`], but a parameter must be in lower case, without a prefix.
-pub(super) fn exact_option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
+fn exact_option(head: &Head<'_>, names: &[&str]) -> Option<Vec<u8>> {
     header(head, names).or_else(|| {
         head.query()?;
         let mut values = names

@@ -40,10 +40,7 @@ impl Channels {
         accepted: &Accepted,
     ) -> Result<Response, Response> {
         let head = request.head;
-        let history = self
-            .history
-            .as_ref()
-            .ok_or_else(|| Response::text(404, "This server does not support uploads."))?;
+        let history = &self.history;
         let text = |name| {
             Some(
                 percent_decode_str(parameter(head, name)?)

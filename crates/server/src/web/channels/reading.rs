@@ -5,7 +5,6 @@ use mles_sansio::publish::Caller;
 use super::responses::BUSY;
 use super::{Channels, rejected};
 use crate::history::base::unavailable::Unavailable;
-use crate::history::handle::History;
 use crate::history::handle::reading::{ReadError, Reading, Replay};
 use crate::observe::refusals::Cause;
 use crate::web::message::{Request, Response};
@@ -16,10 +15,7 @@ impl Channels {
         request: &Request<'_, '_>,
         caller: Caller,
     ) -> Result<Reading<'_>, Response> {
-        let history = self.history.as_ref();
-        let history =
-            history.ok_or_else(|| Response::text(501, "This server has no such address."))?;
-        history
+        self.history
             .reading(caller)
             .map_err(|rejection| rejected(request.client, &rejection))
     }
@@ -30,10 +26,7 @@ impl Channels {
         caller: &Caller,
         replay: Replay<'_>,
     ) -> Result<(String, bool), Response> {
-        let fields = match &self.history {
-            Some(history) => history.replay_fields(caller, replay),
-            None => History::default().replay_fields(caller, replay),
-        };
+        let fields = self.history.replay_fields(caller, replay);
         fields.map_err(|error| match error {
             ReadError::Rejected(rejection) => rejected(request.client, &rejection),
             ReadError::Unavailable(why) => unavailable(why),

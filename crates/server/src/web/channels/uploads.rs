@@ -5,12 +5,12 @@ use std::net::TcpStream;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use crate::config::{Config, session_budget};
+use crate::config::Config;
 use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
-use mles_connection::internal::{ASK_INTERVAL, Arrival, SMALL_MESSAGE, polled_upload};
+use mles_connection::internal::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use rustix::event::{PollFd, PollFlags};
 
 use super::patience::Patience;
@@ -35,10 +35,10 @@ pub(super) fn is_worth_a_check(head: &Head<'_>) -> bool {
 }
 
 impl Uploads {
-    pub(super) fn new(config: &Config, shared: Option<IncomingBudget>) -> Self {
+    pub(super) fn new(config: &Config, budget: IncomingBudget) -> Self {
         Self {
             max_message: config.max_message as u64,
-            budget: shared.unwrap_or_else(|| IncomingBudget::new(session_budget(config))),
+            budget,
             parser: Mutex::default(),
             submitter: Mutex::default(),
         }
@@ -79,7 +79,7 @@ impl Uploads {
         client: &Accepted,
         inbox: &Inbox,
     ) -> Result<(Vec<u8>, Reservation), Response> {
-        let mut reservation = polled_upload(&self.budget, client.stream.clone());
+        let mut reservation = self.budget.for_upload(client.stream.clone());
         let read = self.read_within(&mut reservation, body, length, &client.stream, inbox);
         count(&reservation, read.as_ref().map_or(0, Vec::len));
         // An eviction looks like the end of the stream to the reader, so it is the real cause of any error.

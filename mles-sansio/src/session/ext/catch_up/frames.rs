@@ -24,6 +24,7 @@ impl CatchUp {
             (self.plan.floor.max(fetched.start)..first.record.ts).contains(&record.ts)
                 && record.origin != first.record.origin
                 && lacks(record.id())
+                && !channel.history.is_repeat(record)
         });
         let mut passes_loss = false;
         let older = Vec::from_iter(older.cloned().map(|record| {
@@ -77,6 +78,7 @@ impl CatchUp {
         let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
         let form = match (plan.form(record, session, cx.node_id), it.stub) {
             _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
+            (Form::Entry | Form::Stub(_), _) if it.is_repeat => Form::Omitted,       // V7.6
             (Form::Entry, Some(stub)) => Form::Stub(stub),
             (form, _) => form,
         };

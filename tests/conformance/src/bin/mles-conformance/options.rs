@@ -340,8 +340,10 @@ fn quoted(option: &str, value: &str) -> String {
 /// The key in a file: its first line.
 fn key(option: &str, file: &Path) -> Result<String, String> {
     let text = NamedFile::new(option, file).read_text(1 << 16, "a file with a key")?;
-    let text = String::from_utf8(text).unwrap_or_default();
-    let key = text.lines().next().filter(|key| !key.is_empty());
+    let key = text
+        .lines()
+        .next()
+        .filter(|key| !key.is_empty() && !key.contains('\u{fffd}'));
     let none = || format!("{option}: '{}' has no key in UTF-8", file.display());
     key.map(str::to_owned).ok_or_else(none)
 }

@@ -7,10 +7,23 @@ use super::*;
 use crate::cli::publish::Pub;
 use crate::cli::subscribe::Sub;
 use crate::cli::talk::Talk;
+use crate::cli::{Action, find};
+use crate::config::layer::Env;
+
+/// `None` if the words are for another command.
+fn load_words(
+    words: impl Iterator<Item = OsString>,
+    env: Env<'_>,
+) -> Result<Option<CommandConfig>, Exit> {
+    match find(words).map(|(row, args)| (row.action, args)) {
+        Some((Action::Client(load), args)) => load(args, env).map(Some),
+        Some(_) | None => Ok(None),
+    }
+}
 
 fn load(line: &str, env: &[(&str, &str)]) -> Result<Option<CommandConfig>, Exit> {
     let args = std::iter::once("mles").chain(line.split_whitespace());
-    CommandConfig::load(args.map(OsString::from), &|name| {
+    load_words(args.map(OsString::from), &|name| {
         let found = env.iter().find(|(key, _)| *key == name);
         found.map(|(_, value)| value.into())
     })
@@ -175,7 +188,7 @@ fn a_channel_may_begin_with_a_hyphen() {
 fn names_of_people() {
     let load = |words: &[&str]| {
         let words = words.iter().map(OsString::from);
-        CommandConfig::load(words, &|_| None)
+        load_words(words, &|_| None)
     };
     let talk = ["mles", "talk", "wss://h", "-c", "c", "--name"];
     let long = "x".repeat(65);
@@ -275,7 +288,7 @@ fn an_unexpected_link_is_repeated_without_its_key() {
 
 #[test]
 fn help_fits_a_terminal() {
-    for command in CLIENT_COMMANDS {
+    for command in ["talk", "pub", "sub"] {
         let exit = load(&format!("{command} --help"), &[]).unwrap_err();
         assert_eq!((exit.code, exit.stderr), (0, String::new()));
         assert!(exit.stdout.contains(&format!("mles {command}")));

@@ -9,6 +9,8 @@ use mles_sansio::history::{Loss, Retention};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{OptionalExtension, params};
 
+use super::notes::{REFUSED_AT, noted};
+use super::room::is_missed;
 use super::write::Tables;
 use crate::history::base::changes::{Missed, Stored};
 use crate::history::file::payloads::INLINE_MAX;
@@ -20,7 +22,7 @@ use crate::history::file::trouble::Trouble;
 /// The rows of one channel and origin. The table `lost` names only their newest loss, so skipped numbers locate the others.
 #[derive(Default)]
 struct Source {
-    lost: u64,
+    loss: Option<Loss>,
     previous: u64,
     skipped: Option<Loss>,
 }
@@ -78,7 +80,7 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         (
             (loss.channel.clone(), loss.origin),
             Source {
-                lost: loss.seq,
+                loss: Some(loss.clone()),
                 ..Source::default()
             },
         )
@@ -89,6 +91,7 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
     // proves nothing, because a server that has forgotten any channel starts new channels at a higher number.
     let may_lack_losses =
         adds_holes && tables.exists("SELECT 1 FROM entry WHERE checksum IS NULL", [])?;
+    let has_refused = noted(connection, REFUSED_AT)?.is_some();
     let mut unseen: HashSet<_> = new_channels.iter().map(|(name, _)| name.clone()).collect();
     while let Some(row) = rows.next()? {
         // Rows that no server has written are left out.
@@ -103,7 +106,8 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         let channel = tables.channel(name)?;
         let origin = NodeId(u128::from_be_bytes(origin));
         let source = sources.entry((name.clone(), origin)).or_default();
-        let may_follow_loss = unseen.remove(name) && may_lack_losses || id.number <= source.lost;
+        let lost = source.loss.as_ref().map_or(0, |loss| loss.seq);
+        let may_follow_loss = unseen.remove(name) && may_lack_losses || id.number <= lost;
         let previous = std::mem::replace(&mut source.previous, id.number);
         // A comparison with the node can add a row after newer ones.
         let previous = if previous > id.number { 0 } else { previous };
@@ -117,11 +121,12 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
         }
         if tables.accounts_for(channel, name, id)? {
             source.skipped = None;
-            if row.get(5).is_ok_and(|size: i64| size > INLINE_MAX as i64)
-                && tables.exists(IS_OMITTED, key(channel, id))?
-            {
+            let size: i64 = row.get(5).unwrap_or(0);
+            if size > INLINE_MAX as i64 && tables.exists(IS_OMITTED, key(channel, id))? {
                 if !tables.files.has_space()? {
-                    tables.omissions.lacks_payload = true;
+                    tables.omissions.lacks_room = true;
+                } else if tables.is_permanent(name) && !tables.take_room(size)? {
+                    tables.note_refusal()?;
                 } else if let Some(stored) = stored(connection, row.get(0)?, name, &mut uids)? {
                     tables.restore_payload(channel, name, &stored.record)?;
                     tables.omissions.restored.insert(name.clone());
@@ -135,7 +140,14 @@ pub(super) fn adopt(tables: &mut Tables<'_>, adds_holes: bool) -> Result<(), Tro
                 .take()
                 .iter()
                 .try_for_each(|skipped| tables.insert_missed(channel, skipped))?;
-            tables.insert(&stored)?;
+            // A message outside of the holes may have been confirmed as stored.
+            if !has_refused || !is_missed(connection, name, id)? {
+                tables.insert(&stored)?;
+            } else if tables.take_room_for(&[&stored])? {
+                tables.readmit(channel, &stored, source.loss.as_ref())?;
+            } else {
+                tables.refuse(channel, &stored)?;
+            }
         }
     }
     adopt_salvaged(tables)?;

@@ -7,6 +7,7 @@ use rusqlite::{Connection, OptionalExtension};
 use super::Archive;
 use super::insert::Apart;
 use super::read::Channel;
+use super::room::cost_of;
 use super::write::{ROW_COST, Tables};
 use crate::history::base::changes::Stored;
 use crate::history::file::payload_file::PayloadFile;
@@ -15,17 +16,25 @@ use crate::history::file::tables::kept::key;
 use crate::history::file::trouble::Trouble;
 
 impl Archive {
+    /// `None` if the archive has no room for the copies.
     pub(crate) fn merge(
         &mut self,
         connection: &Connection,
         copies: Copies,
-    ) -> Result<Merge, Trouble> {
+    ) -> Result<Option<Merge>, Trouble> {
         let name = copies.channel.clone();
         let mut merge = copies.merge(&Channel::open(connection, &self.files.folder, &name)?)?;
-        if !merge.is_empty() {
-            self.with_tables(connection, |tables| tables.merge(&mut merge))?;
+        if merge.is_empty() {
+            return Ok(Some(merge));
         }
-        Ok(merge)
+        self.with_tables(connection, |tables| {
+            let messages = merge.messages.iter().map(|message| &message.record);
+            let cost: i64 = messages.chain(&merge.payloads).map(cost_of).sum();
+            if cost > 0 && tables.is_permanent(&name) && !tables.take_room(cost)? {
+                return tables.note_refusal().map(|()| None);
+            }
+            tables.merge(&mut merge).map(|()| Some(merge))
+        })
     }
 }
 

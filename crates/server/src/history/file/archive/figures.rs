@@ -1,12 +1,18 @@
 //! Measures the archive for `mles status` and the metrics.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rusqlite::Connection;
 
 use super::Archive;
-use super::notes::{FULL_AT, FULL_BYTES, PAYLOAD_LOST_AT, SALVAGE_LOST, SALVAGE_UNSURE, noted};
+use super::notes::{
+    FULL_AT, FULL_BYTES, PAYLOAD_LOST_AT, REFUSED_AT, REFUSED_ROOM, SALVAGE_LOST, SALVAGE_UNSURE,
+    noted,
+};
+use super::upkeep::permanent_bytes;
+use super::write::Tables;
 use crate::history::base::health::{Figures, Salvaged};
 use crate::history::file::payload_file::Flaw;
 use crate::history::file::payloads::FileId;
@@ -73,6 +79,21 @@ impl Archive {
                 figures.first_unkept.get_or_insert(name);
             }
         }
+        if is_recent(REFUSED_AT)? {
+            let limit = limit.max(noted(connection, "bytes")?.unwrap_or(0));
+            let tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
+            let room = limit.saturating_sub(permanent_bytes(&tables)? as u64);
+            let refused_with = noted(connection, REFUSED_ROOM)?;
+            figures.is_refusing = Some(room) <= refused_with;
+            // Otherwise the refused messages would bring the warning back when they take the new room.
+            if refused_with.is_some() && !figures.is_refusing {
+                tables.execute("DELETE FROM guard WHERE name = ?", [REFUSED_ROOM])?;
+            }
+        }
+        self.files
+            .shortage
+            .is_full
+            .store(figures.is_refusing, Ordering::Relaxed);
         Ok(figures)
     }
 }

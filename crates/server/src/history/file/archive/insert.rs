@@ -47,6 +47,7 @@ impl Tables<'_> {
         for (row, stored) in messages.iter().enumerate() {
             let (record, channel) = (&stored.record, self.prepare(stored)?);
             bind(&mut insert, row, (channel, stored), None)?;
+            self.suspects.note(self.connection, channel, record)?;
             if let Some(sent) = record.sent {
                 self.runs.add(channel, sent, true);
             }
@@ -78,7 +79,7 @@ impl Tables<'_> {
             return Ok(());
         }
         let has_file = is_apart && self.files.write(FileId(channel, id), payload)?;
-        self.omissions.lacks_payload |= is_apart && !has_file;
+        self.omissions.lacks_room |= is_apart && !has_file;
         let apart = is_apart.then(|| Apart {
             size: payload.len() as u64,
             has_file,
@@ -100,6 +101,7 @@ impl Tables<'_> {
         if insert.raw_execute()? == 0 {
             return Ok(());
         }
+        self.suspects.note(self.connection, channel, record)?;
         let is_stub = apart.is_some_and(|apart| !apart.has_file);
         if let Some(sent) = record.sent {
             self.runs.add(channel, sent, !is_stub);

@@ -9,6 +9,10 @@ use crate::history::file::trouble::Trouble;
 pub(super) const FULL_AT: &str = "full_at";
 pub(super) const FULL_BYTES: &str = "full_bytes";
 
+/// When the size limit last refused a message, and the bytes that were free then.
+pub(super) const REFUSED_AT: &str = "refused_at";
+pub(super) const REFUSED_ROOM: &str = "refused_room";
+
 /// When a payload file was last found missing.
 pub(super) const PAYLOAD_LOST_AT: &str = "payload_lost_at";
 

@@ -1,7 +1,7 @@
 //! Queries of one channel of the archive. Each uses an index, so its time does not depend on the archive's size.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Write};
 use std::ops::ControlFlow;
@@ -36,6 +36,7 @@ pub(crate) struct Channel<'a> {
     origins: RefCell<BTreeMap<u64, NodeId>>,
     /// The uid of the last row, which the next one often shares.
     last_uid: RefCell<Name>,
+    repeats: OnceCell<BTreeSet<EntryId>>,
     findings: Option<&'a Findings>,
 }
 
@@ -56,6 +57,7 @@ impl<'a> Channel<'a> {
             id: channel_id(connection, name)?.unwrap_or(MISSING),
             origins: RefCell::default(),
             last_uid: RefCell::default(),
+            repeats: OnceCell::new(),
             findings: None,
         })
     }
@@ -102,6 +104,7 @@ impl<'a> Channel<'a> {
         };
         let stamp = stamps::parse(row.get_ref(9)?, entry.ts).ok_or_else(damaged)?;
         let mut message = Archived::from(Record { entry, sent }).stamped(stamp);
+        message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
             let has_file: Option<bool> = row.get(8)?;
             message.stub = Some(match has_file {
@@ -110,6 +113,14 @@ impl<'a> Channel<'a> {
             });
         }
         Ok(message)
+    }
+
+    fn is_repeat(&self, id: EntryId) -> Result<bool, Trouble> {
+        if let Some(repeats) = self.repeats.get() {
+            return Ok(repeats.contains(&id));
+        }
+        let repeats = super::repeats::read(self.connection, self.id)?;
+        Ok(self.repeats.get_or_init(|| repeats).contains(&id))
     }
 
     /// The file of a payload that is stored apart, if it is intact.

@@ -272,6 +272,111 @@ fn the_largest_group_loses_its_oldest_files() {
     assert_eq!(archive.files(""), 9);
 }
 
+/// V4.8
+#[test]
+fn a_full_archive_refuses_files_first_and_leaves_room_for_other_senders() {
+    let mut archive = Fixture::new(&[("", "forever"), ("sensor", "1y")], 1_000_000);
+    let now = archive.now;
+    let from = |who: &str, seq, bytes| Stored {
+        who: Some(who.into()),
+        ..message("room", (1, seq), now + seq, bytes)
+    };
+    // Each message costs 105 bytes more than its payload. The reserve is from 950,000 to 990,000.
+    archive.add(
+        vec![from("alice", 1, 939_895), from("alice", 2, 19_895)],
+        Vec::new(),
+    );
+    assert_eq!(archive.numbers("room"), [1]);
+    archive.add(
+        (3..=200).map(|seq| from("script", seq, 895)).collect(),
+        Vec::new(),
+    );
+    // 10 texts fit below the reserve, and the script gets half of the reserve.
+    let mut expected = Vec::from_iter([1].into_iter().chain(3..=32));
+    assert_eq!(archive.numbers("room"), expected);
+
+    let mut archive = archive.restart();
+    archive.add(
+        vec![from("script", 201, 895), from("alice", 202, 895)],
+        Vec::new(),
+    );
+    expected.push(202);
+    let holes = archive.read("room", |channel| channel.holes());
+    assert_eq!(Vec::from_iter(holes.iter().map(|it| it.ts - now)), [2, 201]);
+
+    let readings = (1..=100).map(|seq| message("sensor", (1, seq), now + seq, 895));
+    archive.add(readings.collect(), Vec::new());
+    let readings = archive.numbers("sensor");
+    assert!((28..=32).contains(&readings.len()) && readings.ends_with(&[100]));
+    assert_eq!(archive.numbers("room"), expected);
+}
+
+/// V4.8: the window has lost the first two photos, or none.
+#[test]
+fn a_refused_message_is_archived_from_the_window_when_there_is_room() {
+    for (lost, numbers, holes) in [(0, vec![1, 2, 3, 4], vec![]), (2, vec![1, 3, 4], vec![2])] {
+        let mut archive = Fixture::new(&[("", "forever")], 50_000);
+        let photos = Vec::from_iter((1..=4).map(|seq| message("room", (1, seq), seq, 40_000)));
+        let mut changes = Changes::default();
+        if lost > 0 {
+            changes.add_loss("room".into(), origin(1), (lost, lost));
+        }
+        archive.database.begin(&[]).unwrap();
+        archive.database.insert(&photos[lost as usize..]).unwrap();
+        archive.database.apply(&Turn::default(), &changes).unwrap();
+        archive.database.commit().unwrap();
+        archive.add(photos, Vec::new());
+        let state = |archive: &mut Fixture| {
+            let figures = archive.database.measure_archive().unwrap().unwrap();
+            let holes = archive.read("room", |channel| channel.holes());
+            let holes = Vec::from_iter(holes.iter().map(|it| it.ts));
+            (archive.numbers("room"), holes, figures.is_refusing)
+        };
+        let mut archive = archive.restart();
+        let (stored, _, is_refusing) = state(&mut archive);
+        assert_eq!((stored, is_refusing), (vec![1], true));
+        archive.settings.bytes = 200_000;
+        assert_eq!(state(&mut archive.restart()), (numbers, holes, false));
+    }
+}
+
+/// V7.6
+#[test]
+fn the_later_copy_of_a_message_is_a_repeat_while_the_first_exists() {
+    let mut archive = Fixture::new(&[("", "forever"), ("config", "latest")], 1 << 30);
+    let now = archive.now;
+    let copy = |channel, id: (u64, u64), number: u64, bytes| {
+        let mut copy = message(channel, id, now + 10 * id.0 + id.1, bytes);
+        copy.record.sent = mles_sansio::Sent::parse(&format!("00000000000000aa.{number}"));
+        copy
+    };
+    let first = vec![
+        copy("room", (2, 1), 1, 10),
+        copy("room", (2, 2), 2, 10),
+        copy("config", (1, 1), 1, 10),
+    ];
+    archive.add(first, Vec::new());
+    // The second message has another payload, so it is no copy.
+    let later = vec![
+        copy("room", (1, 1), 1, 10),
+        copy("room", (1, 2), 2, 11),
+        copy("config", (2, 1), 1, 10),
+    ];
+    archive.add(later, Vec::new());
+    let repeats = |channel| {
+        let mut marks = Vec::new();
+        archive.read(channel, |rows| {
+            rows.scan_back(Position::END, 0, &mut |it| {
+                marks.insert(0, it.is_repeat);
+                std::ops::ControlFlow::Continue(())
+            })
+        });
+        marks
+    };
+    assert_eq!(repeats("room"), [true, false, false, false]);
+    assert_eq!(repeats("config"), [false]);
+}
+
 #[test]
 fn a_crash_leaves_no_file_without_a_row_and_no_row_without_its_file() {
     let mut archive = Fixture::new(&[("", "1y")], 1 << 30);

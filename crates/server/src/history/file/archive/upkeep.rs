@@ -9,8 +9,10 @@ use mles_sansio::history::Retention;
 
 use super::guard::{Guard, Verdict, is_sudden};
 use super::notes::{FULL_AT, FULL_BYTES, note};
+use super::room::{reserve_start, spared};
 use super::write::Tables;
 use crate::history::config::ArchiveSettings;
+use crate::history::file::payloads::INLINE_MAX;
 use crate::history::file::trouble::Trouble;
 
 /// Time between two searches for expired messages. Clients never see these anyway (V4.2).
@@ -36,6 +38,8 @@ pub(super) struct Upkeep {
     /// The size of all kept channels and its limit, in bytes.
     size: i64,
     limit: i64,
+    /// The part of the size that the limit spares, when it was last measured.
+    protected: i64,
     /// The growth since the last run. No new file is larger.
     added: i64,
     is_shrinking: bool,
@@ -58,6 +62,11 @@ impl Upkeep {
     pub(super) fn grow(&mut self, bytes: i64) {
         self.size += bytes;
         self.added += bytes.max(0);
+    }
+
+    /// `None` until the archive is measured.
+    pub(super) fn size(&self) -> Option<i64> {
+        self.swept_at.map(|_| self.size)
     }
 
     /// The last transaction was rolled back.
@@ -96,8 +105,12 @@ impl Upkeep {
             rows -= removed.max(1);
         }
         self.size += tables.store_growth()?;
-        self.is_shrinking |= self.size > self.limit;
-        if std::mem::take(&mut self.added) > self.target() && self.is_shrinking {
+        self.is_shrinking |= self.size > self.ceiling();
+        if self.is_shrinking {
+            self.protected = bytes_of(tables, Kept::is_protected)?;
+            self.is_shrinking = self.size > self.target();
+        }
+        if std::mem::take(&mut self.added) > self.target() - self.protected && self.is_shrinking {
             self.expire_oversized_files(tables)?;
         }
         if self.is_shrinking && self.expiring.is_empty() {
@@ -107,16 +120,24 @@ impl Upkeep {
         Ok(cutoffs)
     }
 
+    /// Protected messages can exceed a limit that was lowered. The other channels still have room then,
+    /// and under a small limit enough for their newest texts.
+    fn ceiling(&self) -> i64 {
+        let for_texts = (self.limit / 4).min(2 * INLINE_MAX as i64);
+        self.limit
+            .max(self.protected + spared(self.limit).max(for_texts))
+    }
+
     /// The size to which a full archive shrinks.
     fn target(&self) -> i64 {
-        self.limit - self.limit / SLACK_PART
+        self.ceiling() - self.limit / SLACK_PART
     }
 
     /// A file that can never fit would otherwise displace all older files of its channel first.
     fn expire_oversized_files(&mut self, tables: &mut Tables<'_>) -> Result<(), Trouble> {
-        let target = self.target();
+        let target = self.target() - self.protected;
         for channel in kept_channels(tables)? {
-            if channel.counts() && channel.bytes > target {
+            if channel.counts() && !channel.is_protected() && channel.bytes > target {
                 while tables.expire_oldest_file(channel.id, target)?.is_some() {}
             }
         }
@@ -147,6 +168,7 @@ impl Upkeep {
             forget_empty_channels(tables)?;
         }
         super::senders::prune(tables.connection)?;
+        super::repeats::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
         // V9.17: with a higher limit, peers may supply what was removed.
         tables.execute(
@@ -158,6 +180,10 @@ impl Upkeep {
             .filter(|it| it.counts())
             .map(|it| it.bytes)
             .sum();
+        self.protected = bytes_of(tables, Kept::is_protected)?;
+        if permanent_bytes(tables)? < reserve_start(self.limit) {
+            tables.reset_reserve()?;
+        }
         self.expiring.clear();
         let mut cutoffs = Vec::new();
         for channel in &mut channels {
@@ -202,13 +228,14 @@ impl Upkeep {
     fn shrink(&mut self, tables: &mut Tables<'_>, mut rows: usize) -> Result<(), Trouble> {
         if !std::mem::replace(&mut self.has_warned_of_size, true) {
             tracing::warn!(
-                "--keep-bytes: the archive is full, so the largest channels lose their oldest photos, files and \
-                 messages early; raise --keep-bytes to keep more"
+                "--keep-bytes: the archive is full, so the largest channels that are not kept forever lose their \
+                 oldest photos, files and messages early; raise --keep-bytes to keep more"
             );
         }
         let mut channels = kept_channels(tables)?;
         channels.retain(Kept::counts);
         self.size = channels.iter().map(|it| it.bytes).sum();
+        channels.retain(|it| !it.is_protected());
         note(tables.connection, FULL_AT, tables.now)?;
         note(tables.connection, FULL_BYTES, self.limit as u64)?;
         let target = self.target();
@@ -242,6 +269,21 @@ impl Kept {
     fn counts(&self) -> bool {
         self.wanted.is_some()
     }
+
+    /// Whether the size limit spares the channel. A shorter retention applies only after the guard's delay.
+    fn is_protected(&self) -> bool {
+        self.counts() && [Some(self.accepted), self.wanted].contains(&Some(Retention::Forever))
+    }
+}
+
+/// The size of the channels that the settings keep forever.
+pub(super) fn permanent_bytes(tables: &Tables<'_>) -> Result<i64, Trouble> {
+    bytes_of(tables, |channel| channel.wanted == Some(Retention::Forever))
+}
+
+fn bytes_of(tables: &Tables<'_>, matches: fn(&Kept) -> bool) -> Result<i64, Trouble> {
+    let channels = kept_channels(tables)?.into_iter();
+    Ok(channels.filter(matches).map(|it| it.bytes).sum())
 }
 
 /// Removes the channels without messages whose holes are old. A client that returns later still gets a gap notice,

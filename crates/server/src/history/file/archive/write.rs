@@ -6,6 +6,8 @@ use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
 
+use super::repeats::Suspects;
+use super::room::Room;
 use super::senders::Runs;
 use crate::history::file::payloads::{FileId, Files};
 use crate::history::file::tables::kept::{ALL_CHANNELS, channel_id, key, latest_archived};
@@ -28,7 +30,11 @@ pub(crate) struct Tables<'a> {
     pub(super) last_origin: Option<NodeId>,
     /// By how many bytes each channel has grown.
     pub(super) growth: BTreeMap<i64, i64>,
+    /// The sum of the growth that the table `kept` already shows.
+    stored_growth: i64,
+    pub(super) room: Room,
     pub(super) runs: Runs,
+    pub(super) suspects: Suspects,
     pub(super) omissions: Omissions,
     /// The files that new rows lack.
     pub(super) stubs: Vec<FileId>,
@@ -39,10 +45,10 @@ pub(crate) struct Tables<'a> {
 pub(crate) struct Omissions {
     /// Tombstones that have refused a message, which the node therefore does not know.
     pub(crate) refused: Vec<Deletion>,
-    /// Whether a payload was left out for lack of space.
-    pub(crate) lacks_payload: bool,
-    /// Whether losses of the window's table have become holes.
-    pub(crate) has_adopted_holes: bool,
+    /// Whether a payload or a message was left out for lack of space.
+    pub(crate) lacks_room: bool,
+    /// Whether such messages, or losses of the window's table, have become holes.
+    pub(crate) has_new_holes: bool,
     /// The channels that have got such payloads from the window's table after all.
     pub(crate) restored: BTreeSet<Name>,
 }
@@ -73,7 +79,10 @@ impl<'a> Tables<'a> {
             retentions: rules,
             channels: BTreeMap::new(),
             last_origin: None,
+            stored_growth: 0,
+            room: Room::default(),
             runs: Runs::default(),
+            suspects: Suspects::default(),
             omissions: Omissions::default(),
             stubs: Vec::new(),
             growth: BTreeMap::new(),
@@ -89,9 +98,11 @@ impl<'a> Tables<'a> {
                 self.expire_all_but_newest(channel, REPLACED_MAX)?;
             }
         }
+        std::mem::take(&mut self.suspects).store(self.connection)?;
         std::mem::take(&mut self.runs).store(self.connection, self.now)?;
         self.files.sync()?;
-        self.store_growth()
+        self.store_growth()?;
+        Ok(self.stored_growth)
     }
 
     pub(super) fn store_growth(&mut self) -> Result<i64, Trouble> {
@@ -102,7 +113,9 @@ impl<'a> Tables<'a> {
                 [bytes, channel],
             )?;
         }
-        Ok(growth.values().sum())
+        let sum = growth.values().sum();
+        self.stored_growth += sum;
+        Ok(sum)
     }
 
     pub(super) fn execute(&self, sql: &str, values: impl Params) -> Result<usize, Trouble> {

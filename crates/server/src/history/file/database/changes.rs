@@ -34,7 +34,7 @@ impl Database {
         readers: &Arc<ReadPool>,
     ) -> Result<(), Trouble> {
         if !self.has_opened_archive() {
-            let files = Files::new(&self.path, readers.is_short_of_space.clone(), &self.machine);
+            let files = Files::new(&self.path, readers.shortage.clone(), &self.machine);
             let opened = Archive::open(&self.connection, files, settings);
             self.archive = opened.inspect_err(|_| self.roll_back())?;
             self.measure_window()?;
@@ -89,8 +89,8 @@ impl Database {
     }
 
     /// See [`Archive::defer`].
-    pub(crate) fn defer(&mut self, messages: &[Stored]) -> Result<bool, Trouble> {
-        let has_forgotten = messages.iter().any(|message| self.is_forgotten(message));
+    pub(crate) fn defer(&mut self, messages: (&[Stored], &[Stored])) -> Result<bool, Trouble> {
+        let has_forgotten = messages.1.iter().any(|message| self.is_forgotten(message));
         let archive = self.archive.as_mut().filter(|_| !has_forgotten);
         archive.map_or(Ok(false), |archive| {
             archive.defer(&self.connection, messages)

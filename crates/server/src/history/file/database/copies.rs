@@ -11,12 +11,14 @@ use crate::history::file::tables::deletions;
 use crate::history::file::trouble::Trouble;
 
 impl Database {
-    /// `None` if the file has no archive.
+    /// `None` if the file has no archive, or the archive has no room.
     pub(crate) fn merge(&mut self, copies: Copies) -> Result<Option<Merge>, Trouble> {
         let Some(archive) = &mut self.archive else {
             return Ok(None);
         };
-        let merge = archive.merge(&self.connection, copies)?;
+        let Some(merge) = archive.merge(&self.connection, copies)? else {
+            return Ok(None);
+        };
         deletions::record_losses(&self.connection, &skipped_by(&merge))?;
         let expired = archive.keep_up(&self.connection, 2 * merge.messages.len() + 1)?;
         deletions::remove_expired(&self.connection, &expired)?;

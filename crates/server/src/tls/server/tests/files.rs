@@ -123,7 +123,7 @@ fn refusals_in_full() {
         (
             cut,
             &key,
-            "--tls-cert: 'CERT' is a damaged PEM file: the block in line 1 has no end or is not base64: get the file again",
+            "--tls-cert: 'CERT' is a damaged PEM file: a block has no end or is not base64, or its BEGIN and END are not on lines of their own: get the file again",
         ),
         (
             damaged,

@@ -5,7 +5,6 @@
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use mles_common::client::chat;
-use mles_common::io::text::is_utf16;
 
 use super::Warning;
 use super::content_type::ContentType;
@@ -51,7 +50,6 @@ pub(super) fn convert(
                 None => Err(Warning::InvalidInCharset),
             }
         }
-        _ if is_utf16(body) => Err(Warning::Utf16NotConverted),
         _ if is_utf8 => Ok(None),
         None if declared.charset.is_some() => Err(Warning::UnknownCharset),
         _ if declared.is_text() || !body.iter().copied().any(is_binary_byte) => {
@@ -63,9 +61,9 @@ pub(super) fn convert(
 
 /// The encoding with this name in the WHATWG Encoding Standard.
 fn for_label(label: &str, body: &[u8]) -> Option<&'static Encoding> {
-    // This label leaves the byte order open, and the first character is usually ASCII.
+    // This label leaves the byte order open (RFC 2781), and the first character is usually ASCII.
     if label == "utf-16" && matches!(body, [0, _, 0, ..]) {
-        return Some(UTF_16BE);
+        return Some(encoding_rs::UTF_16BE);
     }
     let find = |label: &str| Encoding::for_label_no_replacement(label.as_bytes());
     find(label).or_else(|| find(&label.replace('-', ""))) // Python writes `latin-1`.

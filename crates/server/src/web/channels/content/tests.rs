@@ -39,7 +39,6 @@ fn text_in_a_known_encoding_becomes_utf8() {
             "\"あ\"",
         ),
         ("text/plain; charset=UTF-16", b"o\0k\0", "ok"),
-        ("text/plain; charset=UTF-16", b"\0o\0k", "ok"),
         ("text/plain; charset=UTF-16BE", b"\x04\x14\x04\x30", "Да"),
         ("text/plain", b"\xff\xfe\x14\x04\x30\x04", "Да"),
         ("text/plain; charset=utf-8", b"\xfe\xff\0o\0k", "ok"),
@@ -82,7 +81,7 @@ fn other_bodies_keep_their_bytes() {
         (FORM, b"\xff\xfea\0\x01\0", Some(InvalidInCharset)),
         ("", b"\xff\xfeo\0k\0", Some(Utf16NotConverted)),
         ("", b"\xef\xbb\xbfa,b", None),
-        ("", b"o\0k\0", Some(Utf16NotConverted)),
+        ("", b"o\0k\0", None),
         (
             "multipart/form-data; boundary=b",
             b"--b\r\n",

@@ -82,12 +82,7 @@ fn is_on(value: &[u8]) -> bool {
 /// The fields of the JSON override the headers.
 pub(super) struct Options<'a> {
     head: &'a Head<'a>,
-    json: BTreeMap<&'static str, JsonField<'a>>,
-}
-
-struct JsonField<'a> {
-    value: Json<'a>,
-    is_lower_case: bool,
+    json: BTreeMap<&'static str, Json<'a>>,
 }
 
 impl<'a> Options<'a> {
@@ -100,14 +95,7 @@ impl<'a> Options<'a> {
                     .into_iter()
                     .find(|name| name.eq_ignore_ascii_case(given));
                 if let Some(name) = name.filter(|name| *name == given || !json.contains_key(name)) {
-                    let is_lower_case = name == given;
-                    json.insert(
-                        name,
-                        JsonField {
-                            value,
-                            is_lower_case,
-                        },
-                    );
+                    json.insert(name, value);
                 }
             });
         }
@@ -132,12 +120,12 @@ impl<'a> Options<'a> {
     }
 
     pub(super) fn topic(&self) -> Option<String> {
-        self.json.get("topic")?.value.string()
+        self.json.get("topic")?.string()
     }
 
     /// The elements of an array are separated by commas.
     pub(super) fn in_json(&self, name: &str) -> Option<Vec<u8>> {
-        let value = self.json.get(&*name.to_ascii_lowercase())?.value;
+        let value = *self.json.get(&*name.to_ascii_lowercase())?;
         let mut text = String::new();
         if value.is_array() && value.source().len() <= LIST_MAX && name != "actions" {
             value.for_each_child(|_, element| text.extend([&element.to_text(), ","]));
@@ -166,24 +154,12 @@ impl<'a> Options<'a> {
             if !self.get(names).is_some_and(|value| is_used(&value)) {
                 continue;
             }
-            match refusal.filter(|_| self.is_exact(names)) {
+            match refusal {
                 Some(refusal) => return Err(refusal),
                 None => warnings.push(Warning::Unsupported(names[0])),
             }
         }
         Ok(warnings)
-    }
-
-    /// Whether an option has its usual spelling. Other spellings cause no refusal, because version 0.2.0 accepts such
-    /// requests, unless they also have another spelling of `topic`.
-    pub(super) fn is_exact(&self, names: &[&str]) -> bool {
-        let field = self.json.get(&*names[0].to_ascii_lowercase());
-        let is_new_form = self
-            .json
-            .get("topic")
-            .is_some_and(|topic| !topic.is_lower_case);
-        field.is_some_and(|field| field.is_lower_case || is_new_form)
-            || fields::exact_option(self.head, names).is_some()
     }
 
     /// The buttons of the notification, as JSON or in the form `view, Open, https://example.org; …`.

@@ -152,7 +152,7 @@ fn read_fields(options: &Options<'_>, draft: &mut Draft<'_>) -> Result<(), Error
         draft.given.message = draft.given.message.replace("\\n", "\n");
     }
     // ntfy refuses it too, and its clients know the code.
-    match draft.warnings.contains(&Warning::InvalidPriority) && options.is_exact(PRIORITY) {
+    match draft.warnings.contains(&Warning::InvalidPriority) {
         true => Err(error::INVALID_PRIORITY),
         false => Ok(()),
     }
@@ -251,7 +251,7 @@ impl Channels {
 
     /// Subscribers get only the address of a file, so it has to be in the history or the archive.
     fn can_store(&self, topic: &str, frame: &Frame) -> bool {
-        let archive = self.history.as_ref().and_then(|it| it.archive(topic));
+        let archive = self.history.archive(topic);
         let entry = Entry {
             origin: NodeId(0),
             seq: 0,

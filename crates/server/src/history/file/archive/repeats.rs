@@ -1,0 +1,123 @@
+//! Finds the messages that the archive has under two ids, because two servers have accepted them (spec: V7.6).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use mles_sansio::{EntryId, Record};
+use rusqlite::{Connection, OptionalExtension, params};
+
+use crate::history::file::trouble::Trouble;
+
+/// Each row names a message, and the copy that has arrived first. Earlier programs ignore the table.
+pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS repeat (channel INTEGER NOT NULL, server INTEGER NOT NULL, \
+    seq INTEGER NOT NULL, first_server INTEGER NOT NULL, first_seq INTEGER NOT NULL, \
+    PRIMARY KEY (channel, server, seq)) WITHOUT ROWID";
+
+/// The first copy is searched among this many messages before a repeat, and as many after it.
+const SEARCHED: i64 = 10_000;
+
+const HAS_FIRST: &str = "EXISTS (SELECT 1 FROM archived \
+    WHERE channel = repeat.channel AND server = repeat.first_server AND seq = repeat.first_seq)";
+
+/// The new messages of a transaction whose sender has used that number, or a higher one, before.
+#[derive(Debug, Default)]
+pub(super) struct Suspects {
+    /// The highest number so far, by channel and sender.
+    highest: BTreeMap<(i64, u64), u64>,
+    /// By channel and server.
+    groups: BTreeMap<(i64, u64), Group>,
+}
+
+#[derive(Debug, Default)]
+struct Group {
+    latest: u64,
+    /// The sequence number of each message, by its `sent`.
+    messages: HashMap<String, u64>,
+}
+
+impl Suspects {
+    /// Call it for each new message, before the runs of the senders are stored.
+    pub(super) fn note(
+        &mut self,
+        connection: &Connection,
+        channel: i64,
+        record: &Record,
+    ) -> Result<(), Trouble> {
+        let Some(sent) = record.sent else {
+            return Ok(());
+        };
+        let highest = match self.highest.get_mut(&(channel, sent.sender)) {
+            Some(highest) => highest,
+            None => {
+                let mut select = connection
+                    .prepare_cached("SELECT high FROM sender WHERE channel = ? AND sender = ?")?;
+                let stored = select
+                    .query_row([channel, sent.sender as i64], |row| row.get(0))
+                    .optional()?;
+                self.highest
+                    .entry((channel, sent.sender))
+                    .or_insert(stored.map_or(0, i64::unsigned_abs))
+            }
+        };
+        if sent.number.get() > *highest {
+            *highest = sent.number.get();
+        } else {
+            let group = self
+                .groups
+                .entry((channel, record.id().server))
+                .or_default();
+            group.latest = group.latest.max(record.ts);
+            group.messages.insert(sent.to_string(), record.seq);
+        }
+        Ok(())
+    }
+
+    /// Records the suspects that repeat a message of another server. A repeat never counts as a first copy.
+    pub(super) fn store(self, connection: &Connection) -> Result<(), Trouble> {
+        let nearby = "SELECT id, sent FROM archived WHERE sent NOT NULL AND id IN (\
+            SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts <= ?3 ORDER BY ts DESC LIMIT ?4) \
+            WHERE server != ?2 UNION ALL \
+            SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts > ?3 ORDER BY ts LIMIT ?4) \
+            WHERE server != ?2)";
+        let insert = "INSERT OR IGNORE INTO repeat SELECT later.channel, later.server, later.seq, first.server, first.seq \
+            FROM archived AS first, archived AS later \
+            WHERE first.id = ? AND later.channel = first.channel AND later.server = ? AND later.seq = ? \
+            AND (later.uid, later.payload, later.size) IS (first.uid, first.payload, first.size) \
+            AND NOT EXISTS (SELECT 1 FROM repeat WHERE channel = first.channel AND server = first.server AND seq = first.seq)";
+        for ((channel, server), group) in self.groups {
+            let most = SEARCHED + group.messages.len() as i64;
+            let mut select = connection.prepare_cached(nearby)?;
+            let mut rows =
+                select.query(params![channel, server as i64, group.latest as i64, most])?;
+            while let Some(row) = rows.next()? {
+                let sent = row.get_ref(1)?.as_str().unwrap_or_default();
+                if let Some(&seq) = group.messages.get(sent) {
+                    let values = [row.get(0)?, server as i64, seq as i64];
+                    connection.prepare_cached(insert)?.execute(values)?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The repeats of a channel whose first copies still exist.
+pub(super) fn read(connection: &Connection, channel: i64) -> Result<BTreeSet<EntryId>, Trouble> {
+    if !connection.table_exists(None, "repeat")? {
+        return Ok(BTreeSet::new());
+    }
+    let select = format!("SELECT server, seq FROM repeat WHERE channel = ? AND {HAS_FIRST}");
+    let mut select = connection.prepare_cached(&select)?;
+    let ids = select.query_map([channel], |row| {
+        let number = |column| row.get(column).map(i64::cast_unsigned);
+        Ok(EntryId {
+            server: number(0)?,
+            number: number(1)?,
+        })
+    })?;
+    Ok(ids.collect::<Result<_, _>>()?)
+}
+
+pub(super) fn prune(connection: &Connection) -> Result<(), Trouble> {
+    connection.execute(&format!("DELETE FROM repeat WHERE NOT {HAS_FIRST}"), [])?;
+    Ok(())
+}

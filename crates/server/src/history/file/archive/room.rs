@@ -1,0 +1,191 @@
+//! Decides whether the archive has room for a message that it would keep forever (spec: V4.8).
+//!
+//! Nothing removes such *permanent* messages, so a full archive refuses new ones. Other messages
+//! always find room, because [`upkeep`](super::upkeep) removes older ones for them.
+//!
+//! | share of the limit | permanent messages |
+//! |---|---|
+//! | up to 95 % | are all stored |
+//! | up to 99 %, the *reserve* | are stored if they are new texts, and their sender has a share left |
+//! | the rest | belongs to the other channels |
+
+use std::sync::atomic::Ordering;
+
+use mles_sansio::history::{Loss, Retention};
+use mles_sansio::{EntryId, Record, envelope};
+use rusqlite::Connection;
+
+use super::notes::{REFUSED_AT, REFUSED_ROOM, note, noted};
+use super::upkeep::permanent_bytes;
+use super::write::{ROW_COST, Tables};
+use crate::history::base::changes::Stored;
+use crate::history::file::payloads::INLINE_MAX;
+use crate::history::file::tables::kept::{channel_id, key};
+use crate::history::file::trouble::Trouble;
+
+/// What a transaction knows of the archive's size, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Room {
+    pub(super) limit: i64,
+    /// The size of the permanent messages is at most this. Measuring it reads every channel.
+    pub(super) permanent: Option<i64>,
+    pub(super) is_measured: bool,
+}
+
+/// The size of the permanent messages at which the reserve begins.
+pub(super) fn reserve_start(limit: i64) -> i64 {
+    limit - limit / 20
+}
+
+/// The room that other channels have even in a full archive.
+pub(super) fn spared(limit: i64) -> i64 {
+    limit / 100
+}
+
+pub(super) fn cost_of(record: &Record) -> i64 {
+    ROW_COST + (record.uid.len() + record.frame.payload.len()) as i64
+}
+
+impl Tables<'_> {
+    pub(super) fn is_permanent(&self, channel: &str) -> bool {
+        self.retentions.kept(channel) == Some(Retention::Forever)
+    }
+
+    /// Counts these bytes as permanent, unless they would reach into the reserve.
+    pub(super) fn take_room(&mut self, cost: i64) -> Result<bool, Trouble> {
+        let fits = |room: Room| {
+            let size = room.permanent.map(|bytes| bytes + cost);
+            size.filter(|size| *size <= reserve_start(room.limit))
+        };
+        if fits(self.room).is_none() && !self.room.is_measured {
+            self.store_growth()?;
+            self.room = Room {
+                // A lower limit applies only after the guard's delay.
+                limit: (self.room.limit).max(noted(self.connection, "bytes")?.unwrap_or(0) as i64),
+                permanent: Some(permanent_bytes(self)?),
+                is_measured: true,
+            };
+        }
+        let size = fits(self.room);
+        self.room.permanent = size.or(self.room.permanent);
+        Ok(size.is_some())
+    }
+
+    /// The same for all permanent messages of a list.
+    pub(super) fn take_room_for(&mut self, messages: &[&Stored]) -> Result<bool, Trouble> {
+        let runs = messages.chunk_by(|one, other| one.channel == other.channel);
+        let permanent = runs.filter(|run| self.is_permanent(&run[0].channel));
+        let cost: i64 = permanent.flatten().map(|it| cost_of(&it.record)).sum();
+        Ok(cost == 0 || self.take_room(cost)?)
+    }
+
+    /// Adds new messages, and records those without room as holes.
+    pub(super) fn insert_or_refuse(&mut self, messages: &[&Stored]) -> Result<(), Trouble> {
+        if self.take_room_for(messages)? {
+            return self.insert_all(messages);
+        }
+        for stored in messages {
+            let channel = self.channel(&stored.channel)?;
+            if self.has_row(channel, stored.record.id())?
+                || self.take_room_for(&[stored])?
+                || self.take_reserve(stored)?
+            {
+                self.insert(stored)?;
+            } else {
+                self.refuse(channel, stored)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A sender may use as much of the reserve as it leaves free, so it never takes the last room.
+    fn take_reserve(&mut self, stored: &Stored) -> Result<bool, Trouble> {
+        let (cost, sender) = (cost_of(&stored.record), stored.who.as_ref());
+        let sender = envelope::sender(sender.unwrap_or(&stored.record.uid));
+        let name = format!("reserve {sender}");
+        let taken = noted(self.connection, &name)?.unwrap_or(0) as i64 + cost;
+        let left = self.free_room() - spared(self.room.limit) - cost;
+        if stored.record.frame.payload.len() > INLINE_MAX || taken > left {
+            return Ok(false);
+        }
+        self.room.permanent = self.room.permanent.map(|bytes| bytes + cost);
+        note(self.connection, &name, taken as u64)?;
+        Ok(true)
+    }
+
+    /// Gives every sender its whole share again.
+    pub(super) fn reset_reserve(&self) -> Result<(), Trouble> {
+        let delete = "DELETE FROM guard WHERE name GLOB 'reserve *'";
+        self.execute(delete, []).map(drop)
+    }
+
+    fn free_room(&self) -> i64 {
+        self.room.limit - self.room.permanent.unwrap_or(0)
+    }
+
+    /// Consecutive refusals share a hole, so that they take no room.
+    pub(super) fn refuse(&mut self, channel: i64, stored: &Stored) -> Result<(), Trouble> {
+        let record = &stored.record;
+        let join = "DELETE FROM hole WHERE channel = ?1 AND kind = 0 AND server = ?2 AND seq < ?3 AND seq > \
+            ifnull((SELECT max(seq) FROM archived WHERE channel = ?1 AND server = ?2 AND seq < ?3), 0)";
+        self.execute(join, key(channel, record.id()))?;
+        let loss = Loss::new(stored.channel.clone(), record.origin, record.seq, record.ts);
+        self.insert_missed(channel, &loss)?;
+        if let Some(sent) = record.sent {
+            self.runs.add(channel, sent, false);
+        }
+        self.omissions.has_new_holes = true;
+        self.note_refusal()
+    }
+
+    /// Adds a refused message from the window's table. The hole then ends at `loss`, the newest message of the same
+    /// origin that the window has lost.
+    pub(super) fn readmit(
+        &mut self,
+        channel: i64,
+        stored: &Stored,
+        loss: Option<&Loss>,
+    ) -> Result<(), Trouble> {
+        if let Some(loss) = loss
+            && is_missed(self.connection, &stored.channel, loss.id())?
+        {
+            self.insert_missed(channel, loss)?;
+        }
+        let delete = "DELETE FROM hole WHERE channel = ? AND kind = 0 AND server = ? AND seq = ?";
+        self.execute(delete, key(channel, stored.record.id()))?;
+        self.insert(stored)
+    }
+
+    /// Call it after [`take_room`](Self::take_room) has returned false.
+    pub(super) fn note_refusal(&mut self) -> Result<(), Trouble> {
+        self.omissions.lacks_room = true;
+        self.files
+            .shortage
+            .has_refused
+            .store(true, Ordering::Relaxed);
+        if !self.files.shortage.is_full.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                "--keep-bytes: the archive is full, so the server delivers new messages without storing all of them; \
+                 raise --keep-bytes, or delete messages with 'mles erase'"
+            );
+        }
+        note(self.connection, REFUSED_AT, self.now)?;
+        note(
+            self.connection,
+            REFUSED_ROOM,
+            self.free_room().max(0) as u64,
+        )
+    }
+}
+
+/// Whether a message lies in a hole.
+pub(crate) fn is_missed(connection: &Connection, name: &str, id: EntryId) -> Result<bool, Trouble> {
+    let select = "SELECT 1 FROM hole WHERE channel = ?1 AND kind = 0 AND server = ?2 AND seq >= ?3 \
+        AND seq < ifnull((SELECT min(seq) FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3), 1 << 62)";
+    Ok(match channel_id(connection, name)? {
+        Some(channel) => connection
+            .prepare_cached(select)?
+            .exists(key(channel, id))?,
+        None => false,
+    })
+}

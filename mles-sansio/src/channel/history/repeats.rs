@@ -1,0 +1,58 @@
+//! Messages that two servers have accepted, so that they have two ids (spec: V7.6).
+//!
+//! The history keeps both copies, because peers and deletions refer to both ids. Readers get only
+//! the copy that has arrived first, for as long as the history contains that copy.
+
+use super::{History, MESSAGES};
+use crate::api::{EntryId, Record};
+
+/// The number of recent messages among which a copy is searched. Clients use the same (E4.1).
+const SEARCHED: usize = 1000;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Repeat {
+    first: EntryId,
+    later: EntryId,
+}
+
+impl History {
+    /// Looks for a copy of a message that is about to be stored.
+    pub(crate) fn find_repeat(&self, record: &Record, stamp: u64) -> Option<Repeat> {
+        let sent = Some(record.sent?);
+        let lists = MESSAGES.into_iter().map(|list| &self.lists[list]);
+        let mut recent = lists.flat_map(|list| list.iter().rev().take(SEARCHED));
+        let other = recent.find(|it| {
+            it.record.sent == sent
+                && it.record.origin != record.origin
+                && (&it.record.uid, &it.record.frame) == (&record.uid, &record.frame)
+                && !self.is_repeat(&it.record)
+        })?;
+        let (first, later) = match other.stamp <= stamp {
+            true => (other.record.id(), record.id()),
+            false => (record.id(), other.record.id()),
+        };
+        Some(Repeat { first, later })
+    }
+
+    /// Call it after the message was stored.
+    pub(crate) fn hide(&mut self, repeat: Repeat) {
+        let holds = |id| self.messages().any(|record| record.id() == id);
+        if holds(repeat.first) && holds(repeat.later) {
+            self.repeats.push(repeat);
+        }
+    }
+
+    /// The messages of which readers get another copy.
+    pub(super) fn repeats(&self) -> impl Iterator<Item = EntryId> {
+        self.repeats.iter().map(|it| it.later)
+    }
+
+    pub(crate) fn is_repeat(&self, record: &Record) -> bool {
+        self.repeats().any(|id| id == record.id())
+    }
+
+    pub(super) fn forget_repeats_of(&mut self, removed: &Record) {
+        self.repeats
+            .retain(|it| ![it.first, it.later].contains(&removed.id()));
+    }
+}

@@ -51,7 +51,7 @@ pub use crate::wire::replay::GAP_NOTICE;
 pub use answer::answer;
 pub use answer::feed::answer_feed;
 pub(crate) use answer::feed::{FeedBatch, FeedFetch, FeedKey};
-pub use calendar::TrustedTime;
+pub use calendar::{DoubtedDates, TrustedTime};
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};

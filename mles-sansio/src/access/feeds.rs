@@ -40,7 +40,7 @@ impl Rules {
             for rule in own.iter().chain(self.open()).filter(may_list) {
                 let shared = rule.channels.iter().filter_map(|it| overlap(pattern, it));
                 let known = parts.len();
-                parts.extend(shared.map(|it| (it.clone(), rule.from.unwrap_or(0))));
+                parts.extend(shared.map(|it| (it.clone(), self.start_of(rule))));
                 sources.extend((parts.len() > known).then(|| (rule.who.clone(), rule.end)));
             }
             if parts.len() == before {

@@ -129,6 +129,11 @@ impl Context {
         }
     }
 
+    #[inline]
+    pub(crate) fn doubted_dates(&self) -> Option<history::DoubtedDates> {
+        self.calendar.as_ref()?.doubted
+    }
+
     /// The operator or a peer confirms the clock (V8.4).
     pub(crate) fn trust_clock(&mut self) {
         if let Some(calendar) = &mut self.calendar {

@@ -3,7 +3,6 @@
 //! Both errors look alike: some dates are ahead of the clock. The trusted time tells them apart. It follows the clock
 //! only as fast as time passes, so a large jump does not move it.
 
-use crate::access::Rules;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Instant, Now};
 
@@ -12,6 +11,8 @@ const SECOND: u64 = 1_000_000;
 const PROBATION: u64 = 24 * 60 * 60 * SECOND;
 /// The stored trusted time may lag by this much.
 const STORE_INTERVAL: u64 = 10 * 60 * SECOND;
+/// The error of a clock counts as constant if it varies by less.
+pub(crate) const DRIFT_MAX: u64 = 60 * SECOND;
 /// A clock before 2020 has not been set.
 pub(crate) const EARLIEST: u64 = 1_577_836_800 * SECOND;
 
@@ -25,6 +26,27 @@ pub struct TrustedTime {
     pub lead: u64,
     /// For how much running time it has had that lead.
     pub observed: u64,
+    /// Stored dates that no clock has confirmed.
+    pub doubted: Option<DoubtedDates>,
+}
+
+/// Dates that a clock which was ahead may have given. Their messages can be as old as `since` (V8.3).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[expect(clippy::exhaustive_structs, reason = "a range has two ends")]
+pub struct DoubtedDates {
+    /// The trusted time when the doubt began, in microseconds since 1970.
+    pub since: u64,
+    /// The latest stored date at that time.
+    pub until: u64,
+}
+
+impl DoubtedDates {
+    /// The *from* time that hides every message which may be older than `from`.
+    pub(crate) fn safe_start(self, from: u64) -> u64 {
+        // Until the clock has caught up, each new message is a microsecond later than the one before.
+        let end = self.until.saturating_add(DRIFT_MAX);
+        if from > self.since { from.max(end) } else { from }
+    }
 }
 
 impl TrustedTime {
@@ -35,6 +57,7 @@ impl TrustedTime {
             date,
             lead: 0,
             observed: 0,
+            doubted: None,
         }
     }
 }
@@ -49,8 +72,6 @@ pub(crate) struct Doubt {
     until: u64,
     /// The size of the earlier clock's jump, or 0 if it may not apply to this clock.
     pub(crate) lead: u64,
-    /// Whether the current rules are known to have no `from` among these dates.
-    pub(crate) is_harmless: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -75,6 +96,8 @@ pub(crate) struct Calendar {
     /// The date of this run's last entry, or 0.
     last_given: u64,
     pub(crate) doubt: Option<Doubt>,
+    /// The dates of the doubt. They stay doubted if the clock only runs up to them.
+    pub(crate) doubted: Option<DoubtedDates>,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -90,6 +113,7 @@ impl Calendar {
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
         self.shown = self.shown.max(now.unix);
+        self.doubted = self.doubted.or(stored.and_then(|stored| stored.doubted));
         if let Some(stored) = stored.filter(|_| is_unexplained)
             && newest > stored.date.saturating_add(AHEAD_MAX)
         {
@@ -98,7 +122,11 @@ impl Calendar {
                 since: stored.date,
                 until: newest,
                 lead: if is_back { stored.lead } else { 0 },
-                is_harmless: false,
+            });
+            let since = self.doubted.map_or(stored.date, |earlier| earlier.since);
+            self.doubted = Some(DoubtedDates {
+                since: since.min(stored.date),
+                until: newest,
             });
         }
         let known_floor = self.floor;
@@ -150,26 +178,6 @@ impl Calendar {
         self.trust(now, TrustedTime::at(now.unix));
     }
 
-    /// Whether the doubtful dates could show a key messages from before its `from` (V8.3).
-    #[inline]
-    pub(crate) fn would_reveal(&mut self, rules: Option<&Rules>, now: Now) -> bool {
-        let is_clock_set = self.overrides(now).is_none() && now.unix >= EARLIEST;
-        let Some(doubt) = self
-            .doubt
-            .as_mut()
-            .filter(|doubt| is_clock_set && !doubt.is_harmless)
-        else {
-            return false;
-        };
-
-        let mut starts = rules
-            .into_iter()
-            .flat_map(Rules::iter)
-            .filter_map(|rule| rule.from);
-        doubt.is_harmless = !starts.any(|from| (doubt.since..=doubt.until).contains(&from));
-        !doubt.is_harmless
-    }
-
     /// Includes the date of a loss in the next correction (V8.3). The runtime dates a loss by the
     /// clock, and the clock may be set back before the next `observe`. The date is limited to the
     /// latest time that the clock has shown in this run.
@@ -189,6 +197,14 @@ impl Calendar {
         let elapsed = now
             .mono
             .micros_since(core::mem::replace(&mut self.observed_at, now.mono));
+        // A clock that is set forward to the doubted dates confirms them.
+        let has_jumped = now.unix.saturating_sub(self.shown) > elapsed + DRIFT_MAX;
+        let is_reached =
+            |dates: &mut DoubtedDates| self.shown < dates.until && !is_ahead(dates.until, now);
+        if has_jumped && self.doubted.take_if(is_reached).is_some() {
+            self.stored_at = None;
+        }
+
         self.latest = self.latest.max(now.unix);
         self.shown = self.shown.max(now.unix);
         self.doubt.take_if(|doubt| !is_ahead(doubt.until, now));
@@ -262,7 +278,9 @@ impl Calendar {
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.shown) = (now.unix, now.unix);
         self.restored = self.restored.min(now.unix);
-        self.doubt = None;
+        if self.doubt.take().is_some() {
+            (self.doubted, self.stored_at) = (None, None);
+        }
         self.has_corrected = true;
     }
 
@@ -295,7 +313,10 @@ impl Calendar {
             .trusted
             .filter(|trusted| is_due && (has_basis || trusted.lead > 0))?;
         self.stored_at = Some(self.observed_at);
-        Some(trusted)
+        Some(TrustedTime {
+            doubted: self.doubted,
+            ..trusted
+        })
     }
 }
 

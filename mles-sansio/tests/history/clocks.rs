@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{Deletion, IdRange, Input, Loss, TrustedTime};
+use mles_sansio::history::{Deletion, DoubtedDates, IdRange, Input, Loss, TrustedTime};
 use mles_sansio::{DateCorrection, Name, Output};
 use serde_json::json;
 
@@ -233,45 +233,84 @@ fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
     assert_eq!(corrected, START + 7);
 }
 
+fn invite_guest(server: &mut Server, from: u64) {
+    let guest = rule("guest", Rights::Read, |rule| rule.from = Some(from));
+    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
+}
+
+fn count_for_guest(server: &Server) -> usize {
+    let window = server.world.node.window(server.world.now, &caller("guest"));
+    window.unwrap().messages.len()
+}
+
 /// V4.5, V8.3
 #[test]
-fn a_doubtful_date_reveals_no_message_to_a_later_key() {
+fn doubted_dates_stay_hidden_from_a_later_key_if_the_clock_only_runs_up_to_them() {
     let mut server = after_a_jump_in_an_earlier_run();
-    let from = Some(server.world.now.unix);
-    let guest = rule("guest", Rights::Read, |rule| rule.from = from);
-    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
-    let readable = |server: &Server| {
-        let window = server.world.node.window(server.world.now, &caller("guest"));
-        window.unwrap().messages.len()
-    };
-    assert_eq!(readable(&server), 0);
     server.post("m1");
-    assert_eq!(readable(&server), 1);
+    invite_guest(&mut server, START + DAY / 24);
+    assert_eq!(count_for_guest(&server), 0);
+
     server.world.advance(Duration::from_micros(2 * DAY));
     server.post("m2");
-    assert_eq!(readable(&server), 2);
+    assert_eq!((count_for_guest(&server), correction(&server)), (1, None));
+}
+
+/// V4.5, V8.3
+#[test]
+fn doubted_dates_stay_hidden_after_a_restart() {
+    let mut server = Server::new(9);
+    server.world.advance(Duration::from_micros(2 * DAY));
+    let mut trusted = TrustedTime::at(server.world.now.unix);
+    trusted.doubted = Some(DoubtedDates {
+        since: START,
+        until: START + DAY + 7,
+    });
+    invite_guest(&mut server, START + 8);
+    server.restore(record(A, 1, DAY + 7));
+    server.step(Input::RestoreTime {
+        trusted: Some(trusted),
+        newest: START + DAY + 7,
+    });
+    assert_eq!(count_for_guest(&server), 0);
+}
+
+/// V4.5, V8.3
+#[test]
+fn a_clock_that_is_set_forward_shows_the_doubted_dates_unchanged() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    invite_guest(&mut server, START + DAY);
+    server.world.now.unix += DAY;
+    server.post("m1");
+    assert_eq!((count_for_guest(&server), correction(&server)), (2, None));
+}
+
+/// V4.5, V8.4
+#[test]
+fn after_a_correction_a_later_key_reads_new_messages() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    invite_guest(&mut server, START + 8);
+    server.step(Input::TrustClock { floor: 0 });
+    server.post("m1");
+    assert_eq!(count_for_guest(&server), 1);
 }
 
 /// V4.5, V8.3
 #[test]
 fn a_doubtful_date_reveals_no_message_to_a_key_that_starts_tomorrow() {
     let mut server = after_a_jump_in_an_earlier_run();
-    let guest = rule("guest", Rights::Read, |rule| rule.from = Some(START + DAY));
-    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
+    invite_guest(&mut server, START + DAY);
     server.post("m1");
-
-    let window = server.world.node.window(server.world.now, &caller("guest"));
-    assert_eq!(window.unwrap().messages.len(), 0);
+    assert_eq!(count_for_guest(&server), 0);
 }
 
 /// V4.5, V8.3
 #[test]
-fn a_key_from_before_the_doubtful_dates_changes_no_date() {
+fn a_key_from_before_the_doubtful_dates_reads_them() {
     let mut server = after_a_jump_in_an_earlier_run();
-    let guest = rule("guest", Rights::Read, |rule| rule.from = Some(START - 1));
-    server.set_rules(vec![guest, rule("all", Rights::ReadWrite, |_| {})]);
+    invite_guest(&mut server, START - 1);
     server.post("m1");
-    assert_eq!(correction(&server), None);
+    assert_eq!((count_for_guest(&server), correction(&server)), (2, None));
 }
 
 /// V8.3

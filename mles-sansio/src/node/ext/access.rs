@@ -24,15 +24,21 @@ impl Node {
         }
     }
 
-    pub(crate) fn set_access_rules(&mut self, rules: Arc<Rules>) {
+    pub(crate) fn set_access_rules(&mut self, mut rules: Arc<Rules>) {
+        if rules.doubted != self.cx.doubted_dates() {
+            Arc::make_mut(&mut rules).doubted = self.cx.doubted_dates();
+        }
         self.subscribers.set_rules(&mut self.cx, rules.clone());
         let effects = self.sessions.set_rules(&mut self.cx, rules);
         effects.into_iter().for_each(|effect| self.apply(effect));
+    }
 
-        let calendar = self.cx.calendar.as_mut();
-        if let Some(doubt) = calendar.and_then(|calendar| calendar.doubt.as_mut()) {
-            doubt.is_harmless = false;
-            self.check_dates();
+    /// Applies the rules again if the doubted dates have changed (V8.3).
+    #[inline]
+    pub(super) fn hide_doubted_dates(&mut self) {
+        let doubted = self.cx.doubted_dates();
+        if let Some(rules) = self.sessions.rules().filter(|rules| rules.doubted != doubted) {
+            self.set_access_rules(Arc::new(rules.clone()));
         }
     }
 

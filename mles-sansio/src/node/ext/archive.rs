@@ -113,6 +113,7 @@ impl Node {
                     .calendar
                     .get_or_insert_default()
                     .restore(self.cx.now, trusted, newest);
+                self.hide_doubted_dates();
             }
             Input::TrustClock { floor } => {
                 self.cx.trust_clock();

@@ -8,12 +8,10 @@ use crate::api::limits::AHEAD_MAX;
 use crate::api::{GroupId, Name, NodeId, Now, Output};
 use crate::channel::{DateCorrection, Mark};
 use crate::context::Deadline;
-use crate::history::calendar::is_ahead;
+use crate::history::calendar::{DRIFT_MAX, is_ahead};
 use crate::history::{self, Loss};
 use crate::node::Node;
 
-/// The error of a clock counts as constant if it varies by less, in microseconds.
-const DRIFT_MAX: u64 = 60 * 1_000_000;
 /// The longest time between two updates of the trusted time.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
@@ -52,12 +50,8 @@ impl Node {
             return;
         };
         let mut floor = calendar.raise_floor(cx.channels.latest_date);
-        let mut least_error = calendar.least_error();
+        let least_error = calendar.least_error();
         calendar.observe(cx.now);
-        if calendar.doubt.is_some() && calendar.would_reveal(self.sessions.rules(), cx.now) {
-            calendar.confirm(cx.now);
-            least_error = 0;
-        }
 
         let latest = calendar.latest.max(cx.channels.latest_date);
         let is_wrong = calendar.is_wrong(latest, cx.now);
@@ -71,6 +65,7 @@ impl Node {
             let is_exact = latest - cx.now.unix <= least_error.saturating_add(DRIFT_MAX);
             self.correct_all_dates(latest, floor, is_exact); // V8.3
         }
+        self.hide_doubted_dates();
     }
 
     /// A message that gets too early a date can fall before the start of a reader (V8.3).

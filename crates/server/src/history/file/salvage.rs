@@ -138,7 +138,7 @@ impl Replacement {
             archive::create_tables(&target)?;
         }
         // Without the trusted time, wrong dates would stay. Its row can outlast the table's definition.
-        target.execute_batch(dates::TABLE)?;
+        target.execute_batch(dates::TABLES)?;
         let damage = source.copy_to(&target)?;
         // Rows that the damage has hidden may have counted as skipped numbers.
         target.execute_batch("DROP TABLE IF EXISTS skipped")?;

@@ -1,6 +1,6 @@
 //! The trusted time, and corrections of stored dates (spec: S2.5, V8).
 
-use mles_sansio::history::{self, TrustedTime};
+use mles_sansio::history::{self, DoubtedDates, TrustedTime};
 use mles_sansio::{DateCorrection, Input};
 use rusqlite::{Connection, OptionalExtension, params};
 
@@ -9,32 +9,46 @@ use crate::history::base::changes::HOUR;
 use crate::history::file::sql::number;
 use crate::history::file::trouble::Trouble;
 
-/// Earlier programs ignore the table. It has one row.
-pub(crate) const TABLE: &str = "CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER)";
+/// Each table has at most one row.
+pub(crate) const TABLES: &str = "\
+    CREATE TABLE IF NOT EXISTS clock (id INTEGER PRIMARY KEY, date INTEGER, lead INTEGER, observed INTEGER);
+    CREATE TABLE IF NOT EXISTS doubted (id INTEGER PRIMARY KEY, since INTEGER, until INTEGER)";
 
 pub(crate) fn record(connection: &Connection, time: TrustedTime) -> Result<(), Trouble> {
-    connection.execute_batch(TABLE)?;
+    connection.execute_batch(TABLES)?;
     let values = [time.date, time.lead, time.observed].map(|micros| micros as i64);
     connection.execute("INSERT OR REPLACE INTO clock VALUES (1, ?, ?, ?)", values)?;
+    match time.doubted {
+        Some(dates) => {
+            let values = [dates.since, dates.until].map(|micros| micros as i64);
+            connection.execute("INSERT OR REPLACE INTO doubted VALUES (1, ?, ?)", values)?
+        }
+        None => connection.execute("DELETE FROM doubted WHERE id = 1", [])?,
+    };
     Ok(())
+}
+
+/// Reads the only row of a table. A row that no server has written is left out.
+fn read_times<const N: usize>(
+    connection: &Connection,
+    table: &str,
+) -> Result<Option<[u64; N]>, Trouble> {
+    if !connection.table_exists(None, table)? {
+        return Ok(None);
+    }
+    let row = connection.query_row(&format!("SELECT * FROM {table}"), [], |row| {
+        Ok(std::array::from_fn(|index| row.get(index + 1).unwrap_or(-1_i64) as u64))
+    });
+    Ok(row.optional()?.filter(|times: &[u64; N]| times.iter().all(|micros| *micros < 1 << 53)))
 }
 
 pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
     let mut trusted = None;
-    if connection.table_exists(None, "clock")? {
-        let row = connection.query_row("SELECT date, lead, observed FROM clock", [], |row| {
-            // A row that no server has written is left out.
-            let micros = |column| {
-                u64::try_from(row.get::<_, i64>(column).ok()?)
-                    .ok()
-                    .filter(|micros| *micros < 1 << 53)
-            };
-            Ok([0, 1, 2].map(micros))
-        });
-        if let Some([Some(date), Some(lead), Some(observed)]) = row.optional()? {
-            let time = trusted.insert(TrustedTime::at(date));
-            (time.lead, time.observed) = (lead, observed);
-        }
+    if let Some([date, lead, observed]) = read_times(connection, "clock")? {
+        let time = trusted.insert(TrustedTime::at(date));
+        (time.lead, time.observed) = (lead, observed);
+        let doubted = read_times(connection, "doubted")?;
+        time.doubted = doubted.map(|[since, until]| DoubtedDates { since, until });
     }
     // A damaged archive must not cost the window.
     let newest = latest_archived(connection, i64::MAX).unwrap_or(0);

@@ -30,7 +30,9 @@ use crate::program::restart::Restarter;
 use crate::program::services::Watchers;
 
 /// How long `mles revoke` waits for the thread that reads the key file.
-const RELOAD_TIMEOUT: Duration = Duration::from_secs(5);
+const RELOAD_TIMEOUT: Duration = Duration::from_secs(30);
+/// So many looks at the key file find every change. The first may have begun before the change.
+const RELOAD_CHECKS: u64 = 4;
 
 /// The parts of the server that the requests need.
 #[derive(Debug)]
@@ -163,15 +165,21 @@ impl Operator {
     /// Returns when the node uses the key file with this digest.
     fn reload_keys(&self, digest: &str) -> Result<(), String> {
         let keys = || self.meter.key_usage().ok_or("the server uses no key file");
+        let (checks, deadline) = (keys()?.checks, Instant::now() + RELOAD_TIMEOUT);
         self.watchers.reload_keys();
-        let deadline = Instant::now() + RELOAD_TIMEOUT;
-        while keys()?.digest != digest {
-            if Instant::now() > deadline {
-                return Err(match keys()?.is_outdated {
-                    true => "the server can't read its key file, or has found an error in it; see its log",
-                    false => "the server uses another key file",
-                }
-                .to_owned());
+        loop {
+            let usage = keys()?;
+            let why = if usage.digest == digest {
+                break;
+            } else if usage.checks < checks + RELOAD_CHECKS {
+                (Instant::now() > deadline).then_some("the server has not read its key file yet")
+            } else if usage.is_outdated {
+                Some("the server can't read its key file, or has found an error in it; see its log")
+            } else {
+                Some("the server uses another key file")
+            };
+            if let Some(why) = why {
+                return Err(why.to_owned());
             }
             std::thread::sleep(Duration::from_millis(5));
         }

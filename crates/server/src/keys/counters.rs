@@ -23,6 +23,8 @@ pub(crate) struct Usage {
     pub(crate) applied: Arc<Rules>,
     /// The [digest](super::digest) of their text.
     pub(crate) digest: String,
+    /// How often the server has finished a look at the file.
+    pub(crate) checks: u64,
 }
 
 impl KeyCounters {

@@ -109,6 +109,7 @@ impl KeysWatch {
     fn publish_rules(&self) {
         let mut usage = lock(&self.counters.0);
         (usage.applied, usage.digest) = (self.rules.clone(), self.digest.clone());
+        usage.checks += 1;
     }
 
     /// Looks at the file. Returns its rules if they are new.

@@ -12,6 +12,7 @@ mod body;
 mod encoding;
 mod fuzz;
 mod health;
+mod origin;
 mod page;
 mod refusal;
 mod response;

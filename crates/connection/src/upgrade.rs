@@ -85,7 +85,8 @@ impl<'c> RequestHead<'c> {
             Ok(None) => return Ok(None),
             Err(refusal) => return Ok(Some(refused(refusal))),
         };
-        if let Some(refusal) = self.check.and_then(|check| check(&request)) {
+        let refusal = self.check.and_then(|check| check(&request));
+        if let Some(refusal) = refusal.or_else(|| health.refusal(&request)) {
             return Ok(Some(refused(refusal)));
         }
         let is_for_web = match self.web {

@@ -110,6 +110,11 @@ impl Target {
             .all(|address| address.ip().is_loopback())
     }
 
+    /// Whether it may refuse the pages of other websites (T2.7).
+    pub(crate) fn may_refuse_origins(&self) -> bool {
+        self.key.is_none() && self.is_near()
+    }
+
     /// A TCP connection to it.
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_sansio::Stats;
 
-use super::{Head, Response, below_page, page};
+use super::{Head, Refusal, Response, below_page, origin, page};
 
 /// The links to other servers, updated by the node's thread.
 #[derive(Debug, Default)]
@@ -16,6 +16,8 @@ pub struct Health {
     pub(super) has_keys: bool,
     /// Whether the server does not serve the chat page.
     pub(crate) lacks_page: bool,
+    /// Whether the server has no keys, and only this machine can reach it.
+    is_local: bool,
     links: AtomicU64,
     upstreams: AtomicU64,
     hops: AtomicU64,
@@ -69,6 +71,18 @@ impl Health {
         self.fields = self.fields.replace("Key: none", "Key: required") + "Mles-Keys: 1\r\n";
         self.has_keys = true;
         self
+    }
+
+    /// With `is_local`, the server refuses the pages of other websites (T2.7).
+    #[must_use]
+    pub fn with_local_origins(self, is_local: bool) -> Self {
+        Self { is_local, ..self }
+    }
+
+    /// Why the server refuses a request, whatever its path is.
+    #[must_use]
+    pub fn refusal(&self, head: &Head<'_>) -> Option<Refusal> {
+        (self.is_local && origin::is_foreign(head)).then_some(Refusal::Origin)
     }
 
     /// Offers the key with which devices subscribe. Only the first call counts.

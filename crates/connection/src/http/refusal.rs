@@ -75,6 +75,9 @@ refusals! {
     UpgradeWithBody: 400 => "Ask for a WebSocket without a request body.",
     /// Plain HTTP on the TLS port.
     PlainHttp: 400 => "This port speaks TLS: use https:// or wss:// in place of http:// or ws://.",
+    /// A page of another website, on a local server without keys (T2.7).
+    Origin: 403 => "This server has no keys, so it admits only pages from its own machine: serve the page from \
+        localhost, or give the server keys.",
     /// Unknown path.
     NotFound: 404 => "There is nothing at this address: open / for the page, or connect a WebSocket.",
     /// A link to a private channel whose `#` was encoded (D2.3).

@@ -215,6 +215,15 @@ impl Config {
         self.key != KeySource::None || self.keys.is_some()
     }
 
+    /// Whether the server has no keys, and only this machine can reach it.
+    pub(crate) fn is_open_to_this_machine(&self) -> bool {
+        let is_loopback = |address: &SocketAddr| address.ip().to_canonical().is_loopback();
+        !self.has_keys()
+            && self.acme.is_none()
+            && self.behind_proxy == BehindProxy::default()
+            && self.listen.addresses().iter().all(is_loopback)
+    }
+
     /// Whether the server makes its own certificate, for this machine.
     pub fn local_mode(&self) -> bool {
         self.certificates.is_empty() && self.acme.is_none()

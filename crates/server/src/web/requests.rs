@@ -121,6 +121,9 @@ impl Service<'_> {
             match http::parse_head(&received) {
                 Ok(Some((head, used))) => {
                     (self.report)(Activity::Request);
+                    if let Some(refusal) = self.admission.health.refusal(&head) {
+                        break refusal;
+                    }
                     if self.has_mles && head.is_upgrade_to_mles() {
                         return Ok(End::Upgrade(received));
                     }

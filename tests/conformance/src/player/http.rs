@@ -83,7 +83,10 @@ impl Player<'_> {
             );
             return Err(Stop::Skip(why));
         }
-        check(action, &response)?;
+        let may_refuse = action.is("unless_local") && self.test.target().may_refuse_origins();
+        if !may_refuse || response.status != 403 {
+            check(action, &response)?;
+        }
         if response.status == 101 {
             let session = self.test.session(connection, &request, &response)?;
             self.sessions.insert(who, session);

@@ -160,13 +160,25 @@ fn allows_any_origin(response: &Response) -> Judged {
     has_field(response, NAME, response.lists(NAME, "*"), "*")
 }
 
-const ORIGIN: &str = "https://page.example";
+/// The origin of another website, or of another local port if the server may refuse websites, and does so.
+fn origin(test: &ServerTest) -> Judged<&'static str> {
+    const WEBSITE: &str = "https://page.example";
+    let response = Call::read(&test.channel)
+        .with("Origin", WEBSITE)
+        .send(test)?;
+    let is_refused = response.status == 403 && test.target().may_refuse_origins();
+    Ok(if is_refused {
+        "http://localhost:3000"
+    } else {
+        WEBSITE
+    })
+}
 
 fn any_origin(test: &mut ServerTest) -> Judged {
     let channel = &test.channel;
     let (empty, hello) = (Call::post(channel, ""), Call::post(channel, "hello"));
     for call in [hello, Call::read(channel), empty] {
-        allows_any_origin(&call.with("Origin", ORIGIN).send(test)?)?;
+        allows_any_origin(&call.with("Origin", origin(test)?).send(test)?)?;
     }
     Ok(())
 }
@@ -182,7 +194,7 @@ fn preflight(test: &ServerTest, method: &str, path: &str, headers: &[&str]) -> J
     let requested = headers.join(",").to_ascii_lowercase();
     let response = Call::new("OPTIONS", path)
         .key(Key::Nowhere)
-        .with("Origin", ORIGIN)
+        .with("Origin", origin(test)?)
         .with("Access-Control-Request-Method", method)
         .with("Access-Control-Request-Headers", requested)
         .gets(test, &[200, 204])?;
@@ -201,7 +213,7 @@ fn single_messages(test: &mut ServerTest) -> Judged {
     let path = format!("{}/messages/{}", path(&test.channel), encoded(id));
     let response = preflight(test, "DELETE", &path, &["Mles-Token", "Range"])?;
     allows(&response, "Access-Control-Allow-Methods", "DELETE")?;
-    let call = Call::new("GET", path).with("Origin", ORIGIN);
+    let call = Call::new("GET", path).with("Origin", origin(test)?);
     let response = call.with("Range", "bytes=1-2").gets(test, &[200, 206])?;
     allows(&response, "Access-Control-Expose-Headers", "ETag")?;
     allows(&response, "Access-Control-Expose-Headers", "Content-Range")

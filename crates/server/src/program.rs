@@ -7,7 +7,7 @@ pub mod listen;
 pub mod logging;
 pub(crate) mod periodic;
 pub(crate) mod restart;
-mod restart_check;
+pub(crate) mod restart_check;
 mod service_manager;
 pub mod services;
 pub(crate) mod signals;

@@ -45,7 +45,11 @@ impl DoubtedDates {
     pub(crate) fn safe_start(self, from: u64) -> u64 {
         // Until the clock has caught up, each new message is a microsecond later than the one before.
         let end = self.until.saturating_add(DRIFT_MAX);
-        if from > self.since { from.max(end) } else { from }
+        if from > self.since {
+            from.max(end)
+        } else {
+            from
+        }
     }
 }
 

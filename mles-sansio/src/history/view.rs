@@ -14,9 +14,6 @@ mod page;
 
 pub use page::{Page, PageRequest};
 
-/// Copies of a message are searched within this time around it, in microseconds, and among this many messages.
-const COPY_SPAN: u64 = 60 * 60 * 1_000_000;
-const COPY_MESSAGES: usize = 50_000;
 /// Limit on the messages that a watcher gets again because its last message is gone.
 const REPEATED_MAX: usize = 1000;
 
@@ -267,30 +264,6 @@ impl<A: Queries> View<A> {
         let later = known.filter(|other| other.id.server == id.server && other.id > id);
         let start = Some(later.map(|other| other.ts).fold(time, u64::min));
         Ok(Resumption { start, has_gap })
-    }
-
-    /// Archived messages with the same `sent`, which a second server has accepted. The node finds those of the
-    /// window (V3.4).
-    pub fn archived_copies(&self, original: &Record) -> Result<Vec<Position>, A::Error> {
-        let (mut copies, mut examined) = (Vec::new(), 0);
-        if let Some(archive) = self.archive.as_ref().filter(|_| original.sent.is_some()) {
-            let before = Position::before_time(original.ts + COPY_SPAN);
-            archive.scan_back(
-                before,
-                original.ts.saturating_sub(COPY_SPAN),
-                &mut |Archived { record, .. }| {
-                    if record.sent == original.sent && record.id() != original.id() {
-                        copies.push(Position::of(&record));
-                    }
-                    examined += 1;
-                    match examined < COPY_MESSAGES {
-                        true => ControlFlow::Continue(()),
-                        false => ControlFlow::Break(()),
-                    }
-                },
-            )?;
-        }
-        Ok(copies)
     }
 
     /// Visits the readable messages before a position, newest first. Returns the times of the holes among all

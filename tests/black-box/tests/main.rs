@@ -15,6 +15,7 @@ mod bridge;
 mod browser;
 mod certificate;
 mod client;
+mod closed;
 mod configuration;
 mod devices;
 mod embedded;

@@ -9,7 +9,6 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use mles_sansio::history::Retentions;
 
 use super::bundle::{self, Bundle, CONFIG, DATA};
 use super::record::Record;
@@ -18,8 +17,10 @@ use crate::config::Settings;
 use crate::config::inventory::{Inventory, arguments};
 use crate::config::layer::Env;
 use crate::history::base::progress::OnProgress;
+use crate::history::config::ArchiveSettings;
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::create_private_folder;
+use crate::history::file::closed;
 use crate::replicas::protection::record;
 use crate::user::User;
 pub(crate) use keys::Keys;
@@ -124,18 +125,27 @@ impl Restore<'_> {
         let history = self.stage_history(&source, &mut swap, &mut report)?;
         self.refuse_damage(&report)?;
         report.damage.extend_from_slice(&source.old_damage);
-        let retentions = self.stage_settings(&source, keys, &workshop, &mut swap, &mut report)?;
+        let archive = self.stage_settings(&source, keys, &workshop, &mut swap, &mut report)?;
         self.stage_data(&source.bundle, &mut swap)?;
 
         stop_server()?;
         self.stage_record(&source, keys, &mut swap)?;
         if let Some(history) = history {
-            self.repeat_deletions(&source, &history, &retentions, &mut report)?;
+            self.repeat_deletions(&source, &history, &archive.retentions, &mut report)?;
             self.warn_of_other_messages(&history, &mut swap, &mut report);
         }
         // A supervisor may have started the server again.
         stop_server()?;
         report.set_aside = swap.commit()?;
+
+        // A replica marks its file as closed even if its main server is open.
+        let file = self.history_file();
+        if (archive.is_closed || self.backup.is_none())
+            && file.exists()
+            && let Err(trouble) = closed::set(&file, archive.is_closed)
+        {
+            report.warnings.push(at(&file)(trouble));
+        }
         Ok(report)
     }
 
@@ -173,7 +183,7 @@ impl Restore<'_> {
         ))
     }
 
-    /// Returns the retention of the restored server.
+    /// Returns the archive settings of the restored server.
     fn stage_settings(
         &self,
         source: &Source,
@@ -181,7 +191,7 @@ impl Restore<'_> {
         workshop: &Path,
         swap: &mut Swap,
         report: &mut Report,
-    ) -> Result<Retentions, String> {
+    ) -> Result<ArchiveSettings, String> {
         let read = |file| {
             Settings::read(arguments(Some(file)), self.env)
                 .map(|read| read.0)
@@ -195,13 +205,7 @@ impl Restore<'_> {
                 "the backup contains no settings, so the settings and keys are unchanged"
                     .to_owned(),
             );
-            return Ok(Retentions::clone(
-                &self
-                    .installer
-                    .act(|| read(self.config_file))?
-                    .archive
-                    .retentions,
-            ));
+            return Ok(self.installer.act(|| read(self.config_file))?.archive);
         };
         let mut plan = Plan::new(self, &source.bundle, config, keys, report)?;
         if (self.env)("MLES_HISTORY_FILE").is_some_and(|value| !value.is_empty()) {
@@ -242,7 +246,7 @@ impl Restore<'_> {
             )?;
         }
         self.stage_setting(self.config_file, text.0.as_bytes(), source, swap)?;
-        Ok(Retentions::clone(&restored.archive.retentions))
+        Ok(restored.archive)
     }
 
     fn stage_setting(

@@ -81,6 +81,14 @@ pub(super) fn check(
     }
     let mut history = Vec::new();
     if let Some(file) = &config.history_file {
+        // Only the check of a restart is sure to run as the server's user.
+        #[cfg(feature = "history")]
+        if crate::program::restart_check::is_requested()
+            && let Err(why) = crate::history::file::closed::check(file, archive)
+        {
+            let line = format!("can't use '{}': {why}", file.display());
+            check.mistakes.push(line);
+        }
         // The server creates its own data directory.
         if archive.data_directory.is_none() {
             check.warnings.extend(no_directory(file));

@@ -29,6 +29,8 @@ pub struct ArchiveSettings {
     pub bytes: u64,
     /// Whether the archive gets all kept channels of the upstream.
     pub(crate) is_replica: bool,
+    /// Whether the server has keys, or admits no client.
+    pub(crate) is_closed: bool,
     /// The directory of the history file, if `--keep` has implied that file.
     pub(crate) data_directory: Option<PathBuf>,
     /// The server that has the archive, unless that is this server. [`Config::history_file`] may then be unset.
@@ -42,6 +44,7 @@ impl Default for ArchiveSettings {
             retentions: Arc::default(),
             bytes: 4 * GIB,
             is_replica: false,
+            is_closed: false,
             data_directory: None,
             server: None,
         }
@@ -137,6 +140,7 @@ impl Check {
         let show = |address: &Address| format!("https://{address}");
         let server = self.text("archive-server", Address::parse_typed, show);
         let is_replica = self.switch("replica");
+        let is_closed = config.has_keys() || self.given("replica-invitation").is_some();
         if is_replica {
             self.require_peer(config, &retentions, server.is_some());
         }
@@ -146,6 +150,7 @@ impl Check {
                 retentions: Arc::new(Retentions::clone(&retentions).into_remote()),
                 bytes: self.number("keep-bytes"),
                 is_replica,
+                is_closed,
                 data_directory: None,
                 server,
             };
@@ -166,6 +171,7 @@ impl Check {
             retentions,
             bytes: self.number("keep-bytes"),
             is_replica,
+            is_closed,
             data_directory,
             server: None,
         }

@@ -5,9 +5,10 @@
 //! | module | job |
 //! |---|---|
 //! | `database` | the file as the writer has it open, and its transactions |
+//! | `closed` | the mark of messages that were stored behind keys |
 //! | `salvage` | finds damage, and copies what is readable into a new file |
 //! | `pool`, `select`, `read` | connections for other threads, searches, and reading the file at a start |
-//! | `purge`, `vacuum` | remove deleted messages, and overwrite their traces |
+//! | `purge`, `scrub`, `vacuum` | remove deleted messages, and overwrite their traces |
 //! | `archive` | the older messages of kept channels |
 //! | `findings`, `payload_file`, `payloads` | reports of damage, and payloads that are stored apart |
 //! | `tables` | the rows of the window, deletions, dates, stamps and watches |
@@ -16,6 +17,7 @@
 
 pub(crate) mod archive;
 pub(crate) mod checksum;
+pub(crate) mod closed;
 pub(crate) mod connection;
 pub(crate) mod database;
 pub(crate) mod findings;
@@ -27,6 +29,7 @@ pub(crate) mod pool;
 pub(crate) mod purge;
 pub(crate) mod read;
 pub(crate) mod salvage;
+mod scrub;
 pub(crate) mod select;
 pub(crate) mod sql;
 pub(crate) mod tables;

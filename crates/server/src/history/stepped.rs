@@ -60,6 +60,7 @@ pub fn start(
         retentions: Arc::new(retentions),
         bytes,
         is_replica,
+        is_closed: true,
         ..ArchiveSettings::default()
     };
     let now = Now {

@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The bytes of the check's output that are kept.
 const OUTPUT_MAX: usize = 64 << 10;
 
-fn is_requested() -> bool {
+pub(crate) fn is_requested() -> bool {
     std::env::args_os().any(|argument| argument == OPTION)
 }
 

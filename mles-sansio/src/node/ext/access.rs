@@ -37,7 +37,11 @@ impl Node {
     #[inline]
     pub(super) fn hide_doubted_dates(&mut self) {
         let doubted = self.cx.doubted_dates();
-        if let Some(rules) = self.sessions.rules().filter(|rules| rules.doubted != doubted) {
+        if let Some(rules) = self
+            .sessions
+            .rules()
+            .filter(|rules| rules.doubted != doubted)
+        {
             self.set_access_rules(Arc::new(rules.clone()));
         }
     }

@@ -130,7 +130,10 @@ impl World<'_> {
         self.tell(Detail::Frames, || {
             format!("Process {index} of server {server} has the id {uid}.")
         });
+        let latest_date = |world: &Self| world.processes[index].inspect(Node::latest_date);
+        let restored = latest_date(self);
         self.input(index, self.rules());
+        assert!(latest_date(self) >= restored, "a key has changed the dates"); // V8.3
         self.describe_process(index);
         self.list_peers(index);
     }

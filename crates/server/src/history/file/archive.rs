@@ -39,7 +39,7 @@ mod insert;
 pub(crate) mod notes;
 mod payloads;
 pub(crate) mod read;
-mod repeats;
+pub(crate) mod repeats;
 pub(crate) mod room;
 pub(crate) mod senders;
 pub(crate) mod skipped;
@@ -98,6 +98,7 @@ impl Archive {
         archive.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
         create_tables(connection)?;
+        repeats::search_once(connection)?;
         tombstones::adopt_log(connection, &settings.retentions)?;
         archive.files.settle(connection)?;
         let count_holes = || number(connection, "SELECT count(*) FROM hole").ok();
@@ -238,6 +239,11 @@ impl Archive {
         let expired = self.upkeep.run(&mut tables, &self.settings, rows)?;
         tables.finish()?;
         Ok(expired)
+    }
+
+    /// Whether messages have expired since the last call.
+    pub(crate) fn take_has_expired(&mut self) -> bool {
+        std::mem::take(&mut self.upkeep.has_expired)
     }
 
     /// When [`keep_up`](Self::keep_up) has work, even without new messages. `None` means at once.

@@ -38,6 +38,8 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     // The last connection would delete a damaged log, which the salvage needs.
     let keeps_log = wal::check(path).is_err();
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
+    // Any row that moves or leaves may be the copy of a message that is deleted later.
+    connection.execute_batch("PRAGMA secure_delete = ON")?;
     Ok(connection)
 }
 

@@ -14,6 +14,7 @@ use super::flusher::Flusher;
 use super::lock::Lock;
 use super::pool::Open;
 use super::purge::{self, Purge};
+use super::scrub::Scrub;
 use super::sql::{PAGE_SIZE, checkpoint, number};
 use super::tables::window::Order;
 use super::tables::{create_tables, dates, stamps};
@@ -37,6 +38,7 @@ pub(crate) struct Database {
     pub(crate) flusher: Flusher,
     archive: Option<Archive>,
     purge: purge::Purge,
+    scrub: Scrub,
     /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
     empty_log_at: Option<(Instant, Duration)>,
     connection: Connection,
@@ -126,6 +128,7 @@ impl Database {
             machine: machine.clone(),
             archive: None,
             purge: Purge::open(&connection, path, machine)?,
+            scrub: Scrub::new(machine.now()),
             empty_log_at: None,
             connection,
             file,

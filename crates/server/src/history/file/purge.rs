@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use mles_sansio::history::{Deletion, IdRange, Retentions};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
-use super::archive::{skipped, tombstones};
+use super::archive::{repeats, skipped, tombstones};
 use super::tables::deletions;
 use super::tables::kept::has_archive;
 use super::trouble::Trouble;
@@ -56,12 +56,16 @@ impl Purge {
     }
 
     /// Every deletion enters the file here. It is final with this transaction, however many steps its rows need.
+    /// Returns the deletions that it has added for other copies of the messages (V3.4).
     pub(crate) fn begin(
         &mut self,
         connection: &Connection,
         deletions: &[Deletion],
         retentions: &Retentions,
-    ) -> Result<(), Trouble> {
+    ) -> Result<Vec<Deletion>, Trouble> {
+        let copies = repeats::take_copies(connection, deletions)?;
+        let deletions = &[deletions, &copies].concat();
+
         deletions::record(connection, deletions)?;
         for deletion in deletions {
             if retentions.kept(&deletion.channel).is_none() {
@@ -85,7 +89,7 @@ impl Purge {
             connection.prepare_cached(insert)?.execute(values)?;
             self.has_work = true;
         }
-        Ok(())
+        Ok(copies)
     }
 
     pub(crate) fn has_work(&self) -> bool {
@@ -121,7 +125,6 @@ impl Purge {
             .get_or_insert_with(|| WindowIndex::new(self.machine.now()));
         window.add_new_rows(connection)?;
         let has_archive = has_archive(connection)?;
-        connection.execute_batch("PRAGMA secure_delete = ON")?;
         while !step.is_exhausted()
             && let Some(Task { id, channel, range }) = newest(connection)?
         {
@@ -142,7 +145,6 @@ impl Purge {
                     .execute([id])?,
             };
         }
-        connection.execute_batch("PRAGMA secure_delete = OFF")?;
         self.has_work = newest(connection)?.is_some();
         Ok(step)
     }

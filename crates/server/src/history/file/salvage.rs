@@ -44,6 +44,16 @@ mod trees;
 /// Damaged files without an archive that are kept.
 const ASIDE_MAX: usize = 9;
 
+fn open_source<'a>(path: &Path, file: &'a File) -> Result<Source<'a>, Trouble> {
+    let pages = Pages::open(file, &location::log_of(path), Synced::read(path))?;
+    Source::open(Trees::new(pages))
+}
+
+/// Whether a salvage of the file would find this table.
+pub(super) fn has_table(path: &Path, file: &File, table: &str) -> bool {
+    open_source(path, file).is_ok_and(|source| source.has(table))
+}
+
 /// The suffix of a new file while it takes the place of the damaged one.
 const COMPLETE: &str = "-salvaged";
 
@@ -121,11 +131,7 @@ impl Replacement {
         {
             return Err(error.into());
         }
-        let mut source = Source::open(Trees::new(Pages::open(
-            damaged,
-            &with_suffix(&self.real, "-wal"),
-            Synced::read(&self.real),
-        )?))?;
+        let mut source = open_source(&self.real, damaged)?;
         let target = connect(&self.new)?;
         target.execute_batch(&format!(
             "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA temp_store = MEMORY"

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{self, DeleteRefusal, Deletion, Position, Retention};
+use mles_sansio::history::{self, DeleteRefusal, Position, Retention};
 use mles_sansio::internal::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
@@ -209,27 +209,12 @@ impl Reading<'_> {
             Some(result.map(|()| thread.commit()))
         });
         let commit = answer.flatten().ok_or(STOPPING)??;
-        // After an error, the message itself is deleted, and clients drop a copy anyway (E4.1).
-        let copies = self
-            .view
-            .archived_copies(record)
-            .inspect_err(Unavailable::log)
-            .unwrap_or_default();
-        match copies.is_empty() {
-            true => Ok(self.is_stored(record.id(), commit)),
-            false => self.finish_deletion(record.id(), &copies),
-        }
+        Ok(self.is_stored(record.id(), commit))
     }
 
-    /// Deletes the copies of a deleted message. Returns whether all deletions are stored.
-    pub(crate) fn finish_deletion(
-        &self,
-        id: EntryId,
-        copies: &[Position],
-    ) -> Result<bool, DeleteRefusal> {
-        let deletion =
-            |copy: &Position| Deletion::new(self.caller.channel.clone(), copy.id.into(), copy.ts);
-        let commit = self.history.erase(copies.iter().map(deletion).collect());
+    /// Waits for the deletion of a message that is gone already. Returns whether it is stored.
+    pub(crate) fn finish_deletion(&self, id: EntryId) -> Result<bool, DeleteRefusal> {
+        let commit = self.history.erase(Vec::new());
         Ok(self.is_stored(id, commit.ok_or(STOPPING)?))
     }
 

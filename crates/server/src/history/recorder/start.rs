@@ -27,9 +27,13 @@ impl Recorder {
             return Self::start_file(ready, archive, inbox);
         };
         let remote = RemoteArchive::start(address, &archive.retentions, ready, inbox)?;
+        let without_archive = ArchiveSettings {
+            is_closed: archive.is_closed,
+            ..ArchiveSettings::default()
+        };
         Ok(Self {
             remote: Some(remote),
-            ..Self::start_file(ready, &ArchiveSettings::default(), inbox)?
+            ..Self::start_file(ready, &without_archive, inbox)?
         })
     }
 

@@ -7,6 +7,7 @@ use mles_sansio::history::Input;
 use super::{Writer, opened};
 use crate::history::base::health::WriteError;
 use crate::history::base::location::folder_of;
+use crate::history::file::closed;
 use crate::history::file::lock::Lock;
 use crate::history::file::payload_file::{PayloadFile, Verdict};
 use crate::history::file::pool::Open;
@@ -101,7 +102,9 @@ impl Writer {
         let next_check = self
             .care
             .next_restore
-            .map_or(next_check, |at| at.min(next_check));
+            .into_iter()
+            .chain(opened(&mut self.database)?.scrub(now)?)
+            .fold(next_check, Instant::min);
         if self.review_payloads()? {
             return Ok(Some(now));
         }
@@ -215,6 +218,7 @@ impl Writer {
             return Err(Trouble::Passing("it was moved".to_owned()));
         }
         if self.care.standby.is_none() {
+            closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;
             let lock = Lock::take(&self.path)?;
             self.care.standby = Some((self.readers.open(&lock.database), lock));
         }

@@ -8,6 +8,7 @@ use mles_sansio::{BATCH, Input, history};
 use super::restore::{open, read_damaged};
 use super::{TRIM_MIN, Writer, opened};
 use crate::history::base::changes::HOUR;
+use crate::history::file::closed;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Waiting;
 use crate::history::queue::backlog::WriterState;
@@ -169,6 +170,7 @@ impl Writer {
                 correction.latest_right = latest_right.max(correction.latest_right);
             }
             self.care.standby = None;
+            closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;
             // Clients must learn of a loss before any later message.
             if self.care.has_unknown_loss {
                 self.pass_on_loss();

@@ -16,6 +16,7 @@ use super::{Next, Pending, TRIM_MIN, Writer};
 use crate::Node;
 use crate::history::base::counters::HistoryFile;
 use crate::history::config::ArchiveSettings;
+use crate::history::file::closed;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Queue;
@@ -39,6 +40,8 @@ impl Writer {
         counters: &Arc<HistoryFile>,
         queue: &Arc<Queue>,
     ) -> Result<Option<Opened>, String> {
+        closed::check(&path, settings)
+            .map_err(|why| format!("can't use '{}': {why}", path.display()))?;
         let machine = &queue.machine;
         let opened = open_first(&path, node, machine);
         let (unix, is_replica) = (machine.unix(), settings.is_replica);

@@ -55,7 +55,7 @@ impl Channels {
             }
             // The first request may have got 202, so this one waits for the file too.
             (Found::Gone { .. }, "DELETE") if reading.view.deleted_at(id).is_some() => {
-                deleted(request, reading.finish_deletion(id, &[]))
+                deleted(request, reading.finish_deletion(id))
             }
             (Found::Gone { .. }, _) => Ok(gone()),
             (Found::Unknown, _) => Ok(unknown()),

@@ -16,6 +16,9 @@ pub(super) const REFUSED_ROOM: &str = "refused_room";
 /// When a payload file was last found missing.
 pub(super) const PAYLOAD_LOST_AT: &str = "payload_lost_at";
 
+/// Present if the table `repeat` covers the whole archive.
+pub(super) const HAS_REPEATS: &str = "has_repeats";
+
 /// The result of the last salvage.
 pub(super) const SALVAGE_LOST: &str = "salvage_lost";
 pub(super) const SALVAGE_UNSURE: &str = "salvage_unsure";
@@ -35,6 +38,7 @@ pub(super) fn noted(connection: &Connection, name: &str) -> Result<Option<u64>, 
 }
 
 pub(crate) fn note_salvage(connection: &Connection, result: Salvaged) -> Result<(), Trouble> {
+    connection.execute("DELETE FROM guard WHERE name = ?", [HAS_REPEATS])?;
     note(connection, SALVAGE_LOST, result.lost)?;
     note(connection, SALVAGE_UNSURE, result.may_lack_more.into())
 }

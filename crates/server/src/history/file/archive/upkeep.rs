@@ -15,8 +15,9 @@ use crate::history::config::ArchiveSettings;
 use crate::history::file::payloads::INLINE_MAX;
 use crate::history::file::trouble::Trouble;
 
-/// Time between two searches for expired messages. Clients never see these anyway (V4.2).
-const SWEEP_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// Time between two searches for expired messages. Clients never see these anyway (V4.2). Together with
+/// a scrub, it takes less than an hour.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(45 * 60);
 
 /// An archive above its limit shrinks to this much below it, so that not every commit has to choose channels.
 const SLACK_PART: i64 = 256;
@@ -42,6 +43,7 @@ pub(super) struct Upkeep {
     protected: i64,
     /// The growth since the last run. No new file is larger.
     added: i64,
+    pub(super) has_expired: bool,
     is_shrinking: bool,
     has_warned_of_delay: bool,
     has_warned_of_size: bool,
@@ -99,6 +101,7 @@ impl Upkeep {
             && let Some(&(channel, retention)) = self.expiring.last()
         {
             let removed = expire(tables, channel, retention, rows)?;
+            self.has_expired |= removed > 0;
             if removed < rows {
                 self.expiring.pop();
             }

@@ -14,7 +14,7 @@ use crate::history::file::payloads::Files;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::tables::{dates, deletions, watches};
 use crate::history::file::trouble::Trouble;
-use crate::history::file::vacuum;
+use crate::history::file::{closed, vacuum};
 
 /// Old messages that one transaction removes from the archive, besides as many as it adds.
 const UPKEEP_ROWS: usize = 1000;
@@ -34,6 +34,9 @@ impl Database {
         readers: &Arc<ReadPool>,
     ) -> Result<(), Trouble> {
         if !self.has_opened_archive() {
+            if settings.is_closed {
+                closed::mark(&self.connection)?;
+            }
             let files = Files::new(&self.path, readers.shortage.clone(), &self.machine);
             let opened = Archive::open(&self.connection, files, settings);
             self.archive = opened.inspect_err(|_| self.roll_back())?;
@@ -78,9 +81,16 @@ impl Database {
             })?;
             expired = archive.keep_up(connection, UPKEEP_ROWS + turn.messages.len())?;
             deletions::remove_expired(connection, &expired)?;
+            if archive.take_has_expired() {
+                self.scrub.request();
+            }
         }
         if !expired.is_empty() {
+            let before = self.window_bytes;
             self.measure_window()?;
+            if self.window_bytes < before {
+                self.scrub.request();
+            }
         }
         for (channel, range) in &changes.deleted_by_peers {
             self.purge.of_peers.add(channel, *range);
@@ -104,8 +114,11 @@ impl Database {
                 .archive
                 .as_ref()
                 .map(|archive| archive.settings.retentions.clone());
-            self.purge
-                .begin(&self.connection, new, &retentions.unwrap_or_default())?;
+            let retentions = retentions.unwrap_or_default();
+            let copies = self.purge.begin(&self.connection, new, &retentions)?;
+            if let Some(archive) = &mut self.archive {
+                archive.omissions.refused.extend(copies);
+            }
             self.empty_log_at = None;
         }
         if !self.purge.has_work() || self.purge_pause().is_some() {
@@ -113,6 +126,7 @@ impl Database {
         }
         self.empty_log_at
             .get_or_insert((self.machine.now(), READER_PATIENCE));
+        self.scrub.request();
         let step = match &mut self.archive {
             Some(archive) => {
                 let retire = &mut |file| archive.files.retire(file);
@@ -173,6 +187,20 @@ impl Database {
             self.connection.busy_timeout(BUSY_TIMEOUT)?;
         }
         Ok(())
+    }
+
+    /// Continues to overwrite the traces of removed messages. Returns when to call it again.
+    pub(crate) fn scrub(&mut self, now: Instant) -> Result<Option<Instant>, Trouble> {
+        if self.purge.has_work() {
+            return Ok(None);
+        }
+        if self.scrub.next_step().is_some_and(|at| at <= now) {
+            self.connection.busy_timeout(READER_PATIENCE)?;
+            self.scrub
+                .step(&self.connection, &self._lock.database, &self.log_path, now);
+            self.connection.busy_timeout(BUSY_TIMEOUT)?;
+        }
+        Ok(self.scrub.next_step())
     }
 
     /// Rewrites the file, so that no copy of a deleted message remains in it.

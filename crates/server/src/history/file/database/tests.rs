@@ -1,5 +1,6 @@
 //! Deletions on a disk with little free space, one transaction at a time.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -237,4 +238,120 @@ fn readers_do_not_open_a_file_that_has_replaced_the_writers() {
     );
     database.leave();
     assert!(std::fs::read(&path).unwrap() == content);
+}
+
+fn text(seq: u64) -> Stored {
+    let padding = |modulus| "x".repeat((seq * seq % modulus) as usize);
+    let entry = Entry {
+        origin: NodeId(1 << 80),
+        seq,
+        ts: seq,
+        uid: "alice".into(),
+        frame: Frame::text(format!("{}secret-{seq:05}{}", padding(31), padding(293))),
+    };
+    Stored {
+        stamp: 0,
+        channel: "room".into(),
+        record: entry.into(),
+        who: None,
+    }
+}
+
+fn add(database: &mut Database, messages: Vec<Stored>) {
+    let turn = Turn {
+        messages,
+        ..Turn::default()
+    };
+    database.begin(&[]).unwrap();
+    database.insert(&turn.messages).unwrap();
+    database.apply(&turn, &Changes::default()).unwrap();
+    database.commit().unwrap();
+}
+
+/// The numbers of the texts that the bytes of the closed file contain.
+fn secrets_in(folder: &TestDir) -> BTreeSet<u64> {
+    let bytes = std::fs::read(folder.path().join("history.db")).unwrap();
+    let texts = bytes
+        .windows(12)
+        .filter_map(|text| text.strip_prefix(b"secret-"));
+    texts
+        .filter_map(|digits| str::from_utf8(digits).ok()?.parse().ok())
+        .collect()
+}
+
+#[test]
+fn a_scrub_leaves_only_the_texts_that_are_not_deleted() {
+    const COUNT: u64 = 6000;
+    let folder = TestDir::new();
+    let mut database = open(&folder);
+    add(&mut database, (1..=COUNT).map(text).collect());
+    // In this order, SQLite has to rebuild many pages.
+    let mut numbers = Vec::from_iter(1..=COUNT);
+    numbers.sort_by_key(|seq| crc32fast::hash(&seq.to_le_bytes()));
+    let (kept, deleted) = numbers.split_at(500);
+    let deletion = |seq: &u64| Deletion::new("room".into(), IdRange::new(1, *seq, *seq), *seq);
+    let changes = Changes {
+        deletions: deleted.iter().map(deletion).collect(),
+        ..Changes::default()
+    };
+    database.begin(&[]).unwrap();
+    database.apply(&Turn::default(), &changes).unwrap();
+    database.commit().unwrap();
+    database.tidy().unwrap();
+    assert_eq!(finish(&mut database), 2 * 500);
+    drop(database);
+    assert!(
+        secrets_in(&folder).len() > kept.len(),
+        "the test needs traces"
+    );
+
+    let mut database = open(&folder);
+    let (start, mut next) = (Instant::now(), Some(Instant::now()));
+    while let Some(now) = next {
+        assert!(now < start + Duration::from_secs(15 * 60));
+        next = database.scrub(now).unwrap();
+    }
+    let check = |row: &rusqlite::Row<'_>| row.get::<_, String>(0);
+    assert_eq!(
+        database
+            .connection
+            .query_row("PRAGMA integrity_check", [], check)
+            .unwrap(),
+        "ok"
+    );
+    drop(database);
+    assert_eq!(secrets_in(&folder), kept.iter().copied().collect());
+}
+
+/// V3.4
+#[test]
+fn a_deletion_removes_every_copy_even_from_an_archive_without_the_table_of_repeats() {
+    let copy = |server: u128, seq| {
+        let mut stored = text(1);
+        (stored.record.entry.origin, stored.record.entry.seq) = (NodeId(server << 80), seq);
+        stored.record.sent = mles_sansio::Sent::parse("00000000000000aa.1");
+        stored
+    };
+    for (servers, is_older) in [([1, 2, 3], false), ([2, 1, 3], false), ([3, 2, 1], true)] {
+        let folder = TestDir::new();
+        let mut database = open(&folder);
+        for server in servers {
+            add(
+                &mut database,
+                vec![copy(server, 1), text(10 + server as u64)],
+            );
+        }
+        if is_older {
+            let forget = "DROP TABLE repeat; DELETE FROM guard WHERE name = 'has_repeats'";
+            database.connection.execute_batch(forget).unwrap();
+            drop(database);
+            database = open(&folder);
+        }
+
+        commit(&mut database, Some((1, 1)));
+        assert_eq!(finish(&mut database), 2 * 3);
+        let told = database.take_omissions().refused;
+        let told = Vec::from_iter(told.iter().map(|deletion| deletion.range));
+        assert_eq!(told, [2, 3].map(|server| IdRange::new(server, 1, 1)));
+    }
 }

@@ -37,9 +37,13 @@ fn read_times<const N: usize>(
         return Ok(None);
     }
     let row = connection.query_row(&format!("SELECT * FROM {table}"), [], |row| {
-        Ok(std::array::from_fn(|index| row.get(index + 1).unwrap_or(-1_i64) as u64))
+        Ok(std::array::from_fn(|index| {
+            row.get(index + 1).unwrap_or(-1_i64) as u64
+        }))
     });
-    Ok(row.optional()?.filter(|times: &[u64; N]| times.iter().all(|micros| *micros < 1 << 53)))
+    Ok(row
+        .optional()?
+        .filter(|times: &[u64; N]| times.iter().all(|micros| *micros < 1 << 53)))
 }
 
 pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {

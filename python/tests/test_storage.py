@@ -5,7 +5,6 @@ import json
 import logging
 import ssl
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import mles
@@ -237,11 +236,19 @@ class RealServer(unittest.TestCase):
     @mock.patch.multiple("mles._driver", REPORT_SECONDS=2 * PATIENCE, OFFLINE_SECONDS=0)
     @mock.patch("mles._storage.Reports.received", mock.Mock())
     @mock.patch("mles._driver.warn_of_unstored", mock.Mock())
-    @unittest.skip("on a busy machine, close() sometimes does not end early; the cause is unknown")
     def test_the_wait_ends_early_without_a_connection(self) -> None:
-        server = Server(self, "--keep", "1d")
-        client = mles.connect(server.url, channel="c", ssl=server.tls)
-        client.send("a")
-        server.kill()
-        with ThreadPoolExecutor() as threads:
-            self.assertIsInstance(threads.submit(client.close).exception(PATIENCE), mles.NotStored)
+        async def close(is_killed_first: bool) -> None:
+            server = Server(self, "--keep", "1d")
+            client = await mles.aio.connect(server.url, channel="c", ssl=server.tls)
+            await client.send("a")
+            if is_killed_first:
+                server.kill()
+                await client._driver._until(lambda: client.status.state != "joined")
+            closing = asyncio.create_task(client.close())
+            await asyncio.sleep(0)  # The task begins its wait.
+            server.kill()
+            await asyncio.wait_for(closing, PATIENCE)
+
+        for is_killed_first in True, False:
+            with self.subTest(is_killed_first=is_killed_first):
+                self.assertRaises(mles.NotStored, asyncio.run, close(is_killed_first))

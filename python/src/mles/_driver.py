@@ -283,6 +283,7 @@ class Driver:
                 suffix = self.protocol.name_suffix
                 self._set_status(Status("connecting"))
                 delay = await self._attempt()
+                self._notify()  # The client is no longer joined.
                 if self.protocol.name_suffix == suffix and self.protocol.name_refusal is None:
                     if not self.protocol.has_joined and not self._retry:
                         return self._stop(self._cannot_connect())

@@ -352,12 +352,17 @@ class Driver:
         return self.protocol.closed(_NORMAL_CLOSURE if socket.protocol.close_rcvd else None, "", socket.last_heard)
 
     async def _ask(self, socket: Socket, query: str) -> None:
-        try:
-            with contextlib.suppress(ConnectionClosed):
-                await socket.send(query)
-                self.protocol.described(await asyncio.wait_for(socket.recv(), _JOIN_SECONDS))
-        except asyncio.TimeoutError:
-            self._problem = "the server did not respond in time"
+        with contextlib.suppress(ConnectionClosed):
+            await socket.send(query)
+            reply = asyncio.create_task(socket.recv())
+            try:  # Before Python 3.12, wait_for drops a cancellation that coincides with the reply.
+                await asyncio.wait([reply], timeout=_JOIN_SECONDS)
+            finally:
+                reply.cancel()
+            if reply.done():
+                self.protocol.described(reply.result())
+            else:
+                self._problem = "the server did not respond in time"
 
     async def _exchange(self, socket: Socket) -> None:
         """Returns when the connection has ended, or should end."""

@@ -5,8 +5,10 @@
 import {
   CLOCK,
   Download,
+  SECRET_AS_CHANNEL,
   addressOf,
   authOf,
+  couldBeSecret,
   describeKey,
   explainClose,
   faultOf,
@@ -64,6 +66,9 @@ function listOf(channels) {
   const patterns = typeof channels === 'string' ? channels.split(/\s*,\s*/) : channels.map(encode);
   if (patterns.length === 0 || patterns.length > PATTERNS_MAX || patterns.includes('')) {
     throw new TypeError(`A feed needs 1 to ${PATTERNS_MAX} channels or prefixes.`);
+  }
+  if (patterns.some((pattern) => couldBeSecret(pattern.replace(/\*$/, '')))) {
+    throw new TypeError(SECRET_AS_CHANNEL);
   }
   return patterns.join(',');
 }

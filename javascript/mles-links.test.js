@@ -5,7 +5,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 
-import { isPrivateLink, parseLink } from './mles.js';
+import { Feed } from './feed.js';
+import { Client, describeKey, isPrivateLink, parseLink } from './mles.js';
 import { PrivateClient, parsePrivateLink } from './private.js';
 
 const KEY = 'abcdefghijklmnopqrstuvwxyz';
@@ -46,6 +47,18 @@ test('a handwritten link keeps a lone mark at its end', () => {
 test('a private client keeps the dot at the end of a bound name', () => {
   const link = `https://h/#secret=${SECRET}&key=${KEY}&name=Alice%20M%2E`;
   assert.equal(new PrivateClient(link, { WebSocket: class {} }).name, 'Alice M.');
+});
+
+test('a secret is not the name of a channel', async () => {
+  const options = { name: 'a', key: KEY, WebSocket: class {} };
+  const refusal = /looks like the secret/;
+  assert.throws(() => new Client('wss://h', { ...options, channel: `${SECRET}\n` }), refusal);
+  assert.throws(() => new Client(`wss://h/#channel=${SECRET}`, options), refusal);
+  assert.throws(() => new Feed('wss://h', `a, ${SECRET}*`, options), refusal);
+  await assert.rejects(describeKey(`wss://h/#channel=${SECRET}`, options), refusal);
+  for (const channel of [SECRET.toLowerCase(), `${SECRET.slice(0, -1)}9`]) {
+    assert.equal(new Client('wss://h', { ...options, channel }).channel, channel);
+  }
 });
 
 test('a long tail is removed', () => {

@@ -398,6 +398,8 @@ export class Closing extends Promise<void> {
 }
 export function interruption(): Error;
 export function addressOf(text: string): string;
+export const SECRET_AS_CHANNEL: string;
+export function couldBeSecret(channel: string): boolean;
 export function newToken(): string;
 export function openSocket(WebSocket: unknown, url: string): any;
 export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];

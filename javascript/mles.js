@@ -37,6 +37,8 @@ const FRAME_MAX = 2 ** 30 + 8192; // bytes of the largest message that a server 
 const NAMES_MAX = 5000;
 const OWNERS_MAX = 50; // names in one report (Y1.1)
 const UNCONFIRMED = 'The server does not confirm the last messages.';
+export const SECRET_AS_CHANNEL = "The channel's name looks like the secret of a private channel, which the server must not see: "
+  + 'pass its link to PrivateClient, or choose another name.';
 
 /** When the history is taken to be over without a mark (J2.7): after a pause, at most so long after the opening. */
 const PAUSE = {
@@ -93,10 +95,17 @@ export function headerOf({ name, channel, key = '', live, entries, since, sent, 
   });
 }
 
+/** 32 bytes in base64url: the form of a secret and of a pin. */
+const BYTES_32 = /^[\w-]{42}[AEIMQUYcgkosw048]$/;
+
+/** D2.4. An ordinary name can have the length of a secret, but almost every secret has an uppercase letter. */
+export const couldBeSecret = (channel) => BYTES_32.test(trimBy(channel, (letter) => BLANK.test(letter))) && /[A-Z]/.test(channel);
+
 /** What is wrong with a name, channel and key, as a sentence; '' if nothing is. */
 export function faultOf({ name, channel, key = '' }) {
   if (typeof name !== 'string' || name === '') return 'The name is missing.';
   if (typeof channel !== 'string' || channel === '') return 'The channel is missing.';
+  if (couldBeSecret(channel)) return SECRET_AS_CHANNEL;
   if (typeof key !== 'string') return 'The key is not a text.';
   if (/[\0\p{Surrogate}]/u.test(`${name}\n${channel}\n${key}`)) return 'There is a character that cannot be sent.';
   return utf8(headerOf({ name, channel, key, live: '0'.repeat(32) })).length > HEADER_MAX ? 'The name or the channel is too long.' : '';
@@ -696,6 +705,7 @@ export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CL
     const found = parseLink(String(link));
     const { channel = found.channel, key = found.key } = given;
     if (key === '') throw new TypeError('The key is missing.');
+    if (couldBeSecret(channel)) throw new TypeError(SECRET_AS_CHANNEL);
     const socket = new WebSocket(addressOf(found.address), 'mles-websocket');
     let isOpen = false;
     const hangUp = () => {

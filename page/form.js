@@ -143,7 +143,7 @@ async function join() {
   const bound = invitation?.name ?? '';
   const [name, key] = [bound || tidy(fields.name.value), invitation?.key ?? fields.key.value];
   const problem = joinProblem({ name, channel, key }, bound !== '');
-  if (problem !== null) return show(t(problem), fields.name);
+  if (problem !== null) return problem === 'secretAsChannel' ? show(t(problem), fields.channel, true) : show(t(problem), fields.name);
   if (channels.size >= CHANNELS_MAX && !channels.has(channel)) return show(t('tooManyChannels', CHANNELS_MAX), $('enter'));
   if (key === '' && server.needsKey) server.ask(); // the host may have removed it
   if (bound === '' && $('remember-me').checked) store('localStorage', NAME, name);

@@ -3,7 +3,7 @@
 // The codes of the texts that explain an invalid name or a closed connection. Needs no document.
 
 import { nameFault } from './chat.js';
-import { faultOf } from './mles.js';
+import { couldBeSecret, faultOf } from './mles.js';
 
 /** @type {Record<number, string>} By close code (spec/client.md). */
 const CLOSES = {
@@ -44,6 +44,7 @@ export function closeProblem({ status, code, reason = '', opened }) {
  */
 export function joinProblem({ name, channel, key }, isBound) {
   if ((isBound || nameFault(name) === '') && faultOf({ name, channel, key }) === '') return null;
+  if (couldBeSecret(channel)) return 'secretAsChannel';
   if (name === '') return 'noName';
   if (!isBound && name.includes(': ')) return 'colon';
   return /[\0\n\r\p{Surrogate}]/u.test([name, channel, key].join(' ')) ? 'character' : 'longName';

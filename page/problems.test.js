@@ -11,6 +11,11 @@ test('each close code has a text', () => {
   assert.equal(closeProblem({ code: 1006, opened: true }), 'lost');
 });
 
+test('a secret is not the name of a channel', () => {
+  const channel = 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8';
+  assert.match(english[joinProblem({ name: 'a', channel, key: '' }, true)], /secret/);
+});
+
 test('an invalid name has a code, and a bound name is free of the rules for chosen ones', () => {
   const problemOf = (name, isBound = false) =>
     joinProblem({ name, channel: 'c', key: '' }, isBound);

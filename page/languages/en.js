@@ -29,6 +29,7 @@ export default {
   forget: 'Forget this invitation',
   misplacedSecret:
     'This has the link of a private channel: paste only the link, into the field for the channel.',
+  secretAsChannel: 'This looks like the secret of a private channel: paste the whole link instead.',
   misplacedLink: 'This is a link. Paste it into the field for the channel.',
   otherServer: 'This link is for another server. Open it in the browser.',
   tooManyChannels: 'You have {0} channels. Leave one first.',

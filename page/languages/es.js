@@ -29,6 +29,7 @@ export default {
   forget: 'Olvidar esta invitación',
   misplacedSecret:
     'Este texto contiene el enlace de un canal privado: pega solo el enlace, en el campo del canal.',
+  secretAsChannel: 'Esto parece el secreto de un canal privado: pega el enlace completo.',
   misplacedLink: 'Esto es un enlace. Pégalo en el campo del canal.',
   otherServer: 'Este enlace es de otro servidor. Ábrelo en el navegador.',
   tooManyChannels: 'Tienes {0} canales. Sal primero de uno.',

@@ -29,6 +29,7 @@ export default {
   forget: 'Oublier cette invitation',
   misplacedSecret:
     'Ce texte contient le lien d’un canal privé\u00a0: collez uniquement le lien, dans le champ du canal.',
+  secretAsChannel: 'Ceci ressemble au secret d’un canal privé\u00a0: collez le lien entier.',
   misplacedLink: 'Ceci est un lien. Collez-le dans le champ du canal.',
   otherServer: 'Ce lien concerne un autre serveur. Ouvrez-le dans le navigateur.',
   tooManyChannels: 'Vous avez {0} canaux. Quittez-en un d’abord.',

@@ -217,6 +217,16 @@ class Arguments(unittest.TestCase):
         for channels in [], ["a", ""], ["a"] * 65:
             self.assertRaises(ValueError, feed_options, URL, channels)
 
+    def test_a_secret_is_not_the_name_of_a_channel(self) -> None:
+        secret = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
+        for channel in secret, f"{secret}\n":
+            self.assertRaisesRegex(ValueError, "looks like the secret", channel_options, URL, channel=channel)
+        self.assertRaisesRegex(ValueError, "looks like the secret", channel_options, f"{URL}/#channel={secret}")
+        for channels in f"a, {secret}", [f"{secret}*"]:
+            self.assertRaisesRegex(ValueError, "looks like the secret", feed_options, URL, channels)
+        for ordinary in secret.lower(), f"{secret[:-1]}9":
+            self.assertEqual(channel_options(URL, channel=ordinary).channel, ordinary)
+
     def test_only_the_spaces_around_a_comma_are_ignored(self) -> None:
         self.assertEqual(feed_options(URL, "a, b ,c*").channel, "a,b,c*")
         self.assertEqual(feed_options(URL, ["a", " b", "c,d"]).channel, "a, b,c,d")

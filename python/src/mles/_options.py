@@ -6,9 +6,9 @@ import socket
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from urllib.parse import urlsplit, urlunsplit
+from urllib.parse import unquote, urlsplit, urlunsplit
 
-from ._links import Link, normalize, read_link
+from ._links import SECRET, Link, normalize, read_link
 from ._private import Cipher
 from ._since import start_of
 
@@ -66,6 +66,7 @@ def channel_options(
         if parts.channel is None:
             raise ValueError("the link names no channel: pass channel=")
         channel = normalize(parts.channel)
+    _refuse_secret(channel)
     if live and since is not None:
         raise ValueError("live=True skips the history, so it cannot be combined with since=")
     return Options(
@@ -100,6 +101,8 @@ def feed_options(
     patterns = ",".join(re.sub(r"\s*,\s*", ",", text) for text in lists)
     if "" in patterns.split(",") or patterns.count(",") >= _MAX_PATTERNS:
         raise ValueError(f"a feed needs 1 to {_MAX_PATTERNS} channels or prefixes, and none may be empty")
+    for pattern in patterns.split(","):
+        _refuse_secret(unquote(pattern.removesuffix("*")))
     own_name = _name(name, parts)
     return Options(
         url=_url(parts.address),
@@ -150,6 +153,15 @@ def _checked(what: str, value: str) -> str:
     if not value or "\0" in value:
         raise ValueError(f"the {what} must not be empty or contain a zero byte")
     return value
+
+
+def _refuse_secret(channel: str) -> None:
+    """D2.4. An ordinary name can have the length of a secret, but almost every secret has an uppercase letter."""
+    if re.fullmatch(SECRET, normalize(channel)) and re.search("[A-Z]", channel):
+        raise ValueError(
+            "the channel's name looks like the secret of a private channel, which the server must not see: "
+            "pass it to connect() as secret=, or choose another name"
+        )
 
 
 def _key(key: str | None, link: Link) -> str | None:

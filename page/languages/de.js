@@ -29,7 +29,8 @@ export default {
   forget: 'Diese Einladung vergessen',
   misplacedSecret:
     'Das enthält den Link eines privaten Kanals: Füge nur den Link ein, im Feld für den Kanal.',
-  secretAsChannel: 'Das sieht aus wie das Geheimnis eines privaten Kanals: Füge den ganzen Link ein.',
+  secretAsChannel:
+    'Das sieht aus wie das Geheimnis eines privaten Kanals: Füge den ganzen Link ein.',
   misplacedLink: 'Das ist ein Link. Füge ihn im Feld für den Kanal ein.',
   otherServer: 'Dieser Link gilt für einen anderen Server. Öffne ihn im Browser.',
   tooManyChannels: 'Du hast {0} Kanäle. Verlasse zuerst einen.',

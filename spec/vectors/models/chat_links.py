@@ -4,13 +4,13 @@ import re
 from typing import Any
 from urllib.parse import unquote
 
-FIELD = "(?:channel|key|name|secret|title)"
+FIELD = "(?:channel|key|name|pin|secret|title)"
 ENCODED_EQUALS = "%(?:25)*3[Dd]"
 FIRST_FIELD = f"(?={FIELD}(?:=|{ENCODED_EQUALS}))"
 BLANK = r"\s\x00-\x1f\x7f-\x9f\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069\ufeff"
 ENDS = f"[{BLANK}\"'“”„<>`,;]+"
 SECRET = "[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]"
-GENERATED = f"key=[a-z2-7]{{26}}|secret={SECRET}"
+GENERATED = f"key=[a-z2-7]{{26}}|(?:secret|pin)={SECRET}"
 
 
 def is_exposed(address: str) -> bool:
@@ -69,7 +69,8 @@ def expect_link(case: dict[str, Any]) -> dict[str, Any]:
     address, fragment = repair(case["input"]["link"])
     fields = {name: unquote(value) for name, _, value in (it.partition("=") for it in reversed(fragment.split("&")))}
     is_damaged = "secret" in fields and ("channel" in fields or not re.fullmatch(SECRET, fields["secret"]))
-    if is_damaged or is_exposed(address):
+    has_damaged_pin = "pin" in fields and not re.fullmatch(SECRET, fields["pin"])
+    if is_damaged or has_damaged_pin or is_exposed(address):
         return {"is": "refused"}
     values = {name: fields.get(name) or None for name in ("channel", "key", "name", "title", "secret")}
     return {"address": address, **values, "read": "read" in fields}

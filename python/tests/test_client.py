@@ -199,7 +199,7 @@ class Outages(WithServer):
         self.assertRaises(mles.Unconfirmed, client.send, "written", timeout=0.1)
         network.is_open.clear()
         disconnected = threading.Event()
-        with mock.patch("mles._driver._log.info", lambda *_: disconnected.set()):
+        with mock.patch("mles._driver._log.log", lambda *_: disconnected.set()):
             network.cut()
             self.assertTrue(disconnected.wait(PATIENCE))
         self.assertRaises(ConnectionError, client.send, "never written", timeout=0.1)

@@ -54,7 +54,7 @@ class Vectors(unittest.TestCase):
     def test_links(self) -> None:
         def run(given: Json) -> Json:
             try:
-                return asdict(read_link(given["link"]))
+                return {name: value for name, value in asdict(read_link(given["link"])).items() if name != "pin"}
             except ValueError:
                 return REFUSED
 

@@ -121,7 +121,7 @@ def connect(
         last: Start with this many of the newest messages, instead of the history in the server's memory.
         since: Start with the messages since this time, or up to an age such as "1h". It reaches into the archive.
         live: Skip the history, like `last=0`. Messages that the client misses later still arrive.
-        ssl: A TLS context, for example one that trusts a self-signed certificate.
+        ssl: A TLS context, for example one that trusts your own CA. The pin of a link needs none.
         retry: Keep trying if the first attempt fails, instead of raising ConnectionError.
         position: The `position` of an earlier client. It overrides `last`, `since` and `live`.
         on_status: Receives each new `status`, in another thread. `mles.aio` calls it in the event loop.

@@ -88,6 +88,7 @@ class Driver:
         self._callbacks = Callbacks()
         self._is_leaving = False  # The client is closing, or the program is exiting.
         self._lost_connections = 0
+        self._log_level = logging.INFO  # For the current problem.
         self._no_attempt_before = -math.inf  # From Retry-After.
         self._furthest_upload = 0, 0  # Accepted messages, and the length written after them.
         self.uploaded_at = -math.inf
@@ -289,7 +290,7 @@ class Driver:
                         return self._stop(self._cannot_connect())
                     self._set_status(Status("waiting", self._problem, delay))
                     line = "%s: %s; next attempt in %.1f s"
-                    self._callbacks.call(partial(_log.info, line, self._host, self._problem, delay))
+                    self._callbacks.call(partial(_log.log, self._log_level, line, self._host, self._problem, delay))
                 await self._back_off(delay)
         except asyncio.CancelledError:
             self._stop(ConnectionError("the client has ended with its event loop, or was cancelled: connect again"))
@@ -316,10 +317,13 @@ class Driver:
 
     async def _attempt(self) -> float:
         """Runs one connection, and returns the delay before the next one."""
+        self._log_level = logging.INFO
         try:
-            socket = await open_socket(self.protocol.options.url, self._context)
+            socket = await open_socket(self.protocol.options.url, self._context, self.protocol.options.pin)
         except (OSError, EOFError, ImportError, asyncio.TimeoutError, WebSocketException) as error:
             self._problem = describe(error, self.protocol.options.url)
+            if isinstance(error, ssl.SSLCertVerificationError):  # Waiting rarely fixes it, so the user must know.
+                self._log_level = logging.WARNING
             pause = min(retry_after(error), MAX_SECONDS)
             self._no_attempt_before = time.monotonic() + pause
             return max(self.protocol.closed(None), pause)

@@ -6,11 +6,11 @@ from dataclasses import dataclass, field
 from urllib.parse import unquote
 
 SECRET = "[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]"
-_FIELD = "(?:channel|key|name|secret|title)"
+_FIELD = "(?:channel|key|name|pin|secret|title)"
 _ENCODED_EQUALS = "%(?:25)*3[Dd]"
 _BEFORE_FIELD = f"(?={_FIELD}(?:=|{_ENCODED_EQUALS}))"
 _INVISIBLE = r"\s\x00-\x1f\x7f-\x9f\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069\ufeff"
-_GENERATED = re.compile(f"key=[a-z2-7]{{26}}|secret={SECRET}")
+_GENERATED = re.compile(f"key=[a-z2-7]{{26}}|(?:secret|pin)={SECRET}")
 
 
 @dataclass(frozen=True)
@@ -21,10 +21,11 @@ class Link:
     title: str | None
     key: str | None = field(repr=False)
     secret: str | None = field(repr=False)
+    pin: str | None
 
 
 def read_link(text: str) -> Link:
-    """Reads a link or a server's address. Raises ValueError if D2.2, D2.3 or Y4.2 forbids joining."""
+    """Reads a link or a server's address. Raises ValueError if the specification forbids joining."""
     address, fragment = _repair(text)
     if _exposes_secret(address):
         raise ValueError("the link was changed so that the server would see the secret: replace %23 with #")
@@ -37,7 +38,10 @@ def read_link(text: str) -> Link:
         raise ValueError("the link contains both a secret and a channel")
     if secret is not None and fields.get("person") == "1":
         raise ValueError("this link pairs devices, and is not the link of a channel")
-    return Link(address, fields.get("channel"), fields.get("name"), fields.get("title"), fields.get("key"), secret)
+    if "pin" in dict(pairs) and not re.fullmatch(SECRET, fields.get("pin", "")):  # A pin has the form of a secret.
+        raise ValueError("the pin in the link is damaged: copy the whole link again")
+    channel, name, title, key, pin = map(fields.get, ("channel", "name", "title", "key", "pin"))
+    return Link(address, channel, name, title, key, secret, pin)
 
 
 def normalize(name: str) -> str:

@@ -25,6 +25,7 @@ class Options:
     """The name, or its pseudonym on a private channel."""
     key: str | None = field(default=None, repr=False)
     cipher: Cipher | None = field(default=None, repr=False)
+    pin: str | None = None
     may_rename: bool = False
     """Whether the client appends -2, -3 and so on to a uid that is in use."""
     asks_name: bool = False
@@ -71,6 +72,7 @@ def channel_options(
         raise ValueError("live=True skips the history, so it cannot be combined with since=")
     return Options(
         url=_url(parts.address),
+        pin=parts.pin,
         channel=_checked("channel", channel),
         name=own_name,
         uid=uid,
@@ -106,6 +108,7 @@ def feed_options(
     own_name = _name(name, parts)
     return Options(
         url=_url(parts.address),
+        pin=parts.pin,
         channel=_checked("channel", patterns),
         name=own_name,
         uid=own_name,

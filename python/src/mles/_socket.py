@@ -8,13 +8,15 @@ import socket
 import ssl
 import time
 from collections.abc import Callable, Iterator
-from typing import cast
+from typing import Any, cast
 from urllib.parse import urlsplit
 from urllib.request import getproxies, proxy_bypass
 
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidState, InvalidStatus, ProxyError
 from websockets.typing import Subprotocol
+
+from ._pin import WrongPin, any_certificate, pin_of
 
 PING_SECONDS = 20.0
 """After this much silence the client sends a ping, and after twice as much it gives the connection up."""
@@ -91,7 +93,33 @@ class _Connect(connect):
         return exc  # Another server must not receive `auth`.
 
 
-async def open_socket(url: str, context: ssl.SSLContext) -> Socket:
+async def open_socket(url: str, context: ssl.SSLContext, pin: str | None) -> Socket:
+    """Accepts a server that has the pinned key, or that the context trusts (T1.7).
+
+    `ssl` cannot make both checks in one handshake, so a server with another key gets a second connection.
+    """
+    if pin is None:
+        return await _open(url, context, Socket)
+
+    class PinnedSocket(Socket):
+        def connection_made(self, transport: asyncio.BaseTransport) -> None:
+            super().connection_made(transport)
+            self.certificate = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
+
+        async def handshake(self, *arguments: Any, **keywords: Any) -> None:
+            if pin_of(self.certificate or b"") != pin:
+                raise WrongPin
+            await super().handshake(*arguments, **keywords)
+
+    with contextlib.suppress(WrongPin):
+        return await _open(url, any_certificate(), PinnedSocket)
+    try:
+        return await _open(url, context, Socket)
+    except ssl.SSLCertVerificationError as error:
+        raise WrongPin from error
+
+
+async def _open(url: str, context: ssl.SSLContext, kind: type[Socket]) -> Socket:
     connection = await _Connect(
         url,
         ssl=context,
@@ -102,7 +130,7 @@ async def open_socket(url: str, context: ssl.SSLContext) -> Socket:
         ping_interval=None,
         max_size=_MAX_FRAME_BYTES,
         logger=_SILENT,
-        create_connection=Socket,
+        create_connection=kind,
     )
     return cast(Socket, connection)
 
@@ -123,8 +151,10 @@ def _cause(error: BaseException) -> str:
         return "the proxy's address must have the form http://[USER:PASSWORD@]HOST:PORT"
     if isinstance(error, ProxyError | ImportError):  # A SOCKS proxy requires another package.
         return str(error)
+    if isinstance(error, WrongPin):
+        return "the certificate is not trusted, and does not match the pin in the link; ask the operator for a new link"
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"the certificate is not trusted ({error.verify_message}); pass ssl= for a self-signed certificate"
+        return f"the certificate is not trusted ({error.verify_message}); a self-signed server needs a link with pin="
     if isinstance(error, InvalidStatus):
         return f"the server responded with HTTP status {error.response.status_code}"
     if isinstance(error, asyncio.TimeoutError | TimeoutError):

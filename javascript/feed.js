@@ -16,8 +16,10 @@ import {
   newToken,
   openSocket,
   parseLink,
+  pinOf,
   retryDelay,
   splitFrame,
+  warnOfCertificate,
   warnOfUnknown,
   whyUnreachable,
 } from './mles.js';
@@ -86,6 +88,7 @@ export class Feed extends EventTarget {
   #last;
   #retryFirst;
   #WebSocket;
+  #pin;
   #clock;
   /** @type {Connection | null} */
   #connection = null;
@@ -97,6 +100,8 @@ export class Feed extends EventTarget {
   /** The messages from before the first connection are delivered. */
   #hasHistory;
   #tries = 0;
+  /** Why the last connection has ended. */
+  #problem = '';
   /** Grows while replays fall silent, because a large message may need longer. */
   #silence = SILENCE_MS;
   #cancelTimer = () => {};
@@ -120,6 +125,7 @@ export class Feed extends EventTarget {
     this.cursor = cursor ?? undefined;
     this.#hasHistory = this.cursor !== undefined;
     this.#key = key;
+    this.#pin = pinOf(found);
     this.#mayAskName = key !== '' && options.name === undefined && found.name === '';
     this.#last = last;
     this.#retryFirst = retryFirst;
@@ -178,7 +184,7 @@ export class Feed extends EventTarget {
   }
 
   #dial(isRenewal = false) {
-    const socket = openSocket(this.#WebSocket, this.url);
+    const socket = openSocket(this.#WebSocket, this.url, this.#pin);
     /** @type {Connection} */
     const connection = {
       socket,
@@ -309,7 +315,7 @@ export class Feed extends EventTarget {
     const { retry, text: explanation } = explainClose(code, opened, reason);
     // An old server refuses the `auth` of a feed, or stays silent.
     const mayBeOld = !this.#wasConfirmed && opened && (code === 4001 || code === 1006);
-    const sentence = opened ? explanation : whyUnreachable(this.url, cause);
+    const sentence = opened ? explanation : whyUnreachable(this.url, cause, this.#pin);
     const details = {
       code,
       reason,
@@ -325,6 +331,8 @@ export class Feed extends EventTarget {
     if (code === 4001 && this.#mayAskName && WRONG_NAME.test(reason)) return this.#askName(details);
     if (code === 4001) return this.#giveUp('refused', details);
     if (!retry || !(this.#retryFirst || this.#wasConfirmed)) return this.#giveUp('closed', details);
+    warnOfCertificate(details.text, this.#problem);
+    this.#problem = details.text;
     this.#drop();
     if (this.#clock.now() - confirmedAt >= STABLE_MS) this.#tries = 0;
     const retryIn = retryDelay(this.#tries, this.#clock.random());
@@ -342,7 +350,8 @@ export class Feed extends EventTarget {
     const connection = this.#connection;
     this.#cancelTimer();
     const options = { key: this.#key, WebSocket: this.#WebSocket, clock: this.#clock };
-    const description = await describeKey(this.url, options).catch(() => undefined);
+    const link = this.#pin === '' ? this.url : `${this.url}#pin=${this.#pin}`;
+    const description = await describeKey(link, options).catch(() => undefined);
     if (connection === null || connection !== this.#connection) return;
     if (description === undefined) return void this.#closed(connection, 1006, '', '');
     this.#mayAskName = false;

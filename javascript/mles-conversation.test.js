@@ -190,7 +190,7 @@ test('the cause of a failure is told where it is known', (t) => {
     return w.detail.text;
   };
   t.after(() => { delete globalThis.location; });
-  assert.equal(textOf('wss://a', { message: 'self-signed certificate' }), 'The server cannot be reached: self-signed certificate.');
+  assert.match(textOf('wss://a', { message: 'self-signed certificate' }), /^The server cannot be reached: self-signed certificate\. .* pin=/);
   assert.equal(textOf('wss://a', {}), 'The server cannot be reached, or its certificate is not trusted.');
   globalThis.location = new URL('https://b/');
   assert.match(textOf('wss://localhost:8077/x', {}), /certificate is not trusted: open https:\/\/localhost:8077 in a tab first\.$/);

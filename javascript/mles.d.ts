@@ -345,8 +345,8 @@ export class Client extends EventTarget {
 
 export type ListenerOptions = boolean | { once?: boolean; signal?: AbortSignal };
 
-/** The parts of a link to a channel. `address` is what stands before `#`. What the link lacks is ''. */
-export function parseLink(link: string): { address: string; channel: string; key: string; name: string; isReadOnly: boolean };
+/** The parts of a link to a channel. `address` is what stands before `#`. What the link lacks is '', except that `pin` is then absent. */
+export function parseLink(link: string): { address: string; channel: string; key: string; name: string; isReadOnly: boolean; pin?: string };
 /** Whether a link is meant for a private channel, even if it is damaged. Client refuses it: see private.js. */
 export function isPrivateLink(link: string): boolean;
 /** Finds the link in a text, and undoes what mail programs, messengers and shells do to links. `parseLink` calls it. */
@@ -401,7 +401,9 @@ export function addressOf(text: string): string;
 export const SECRET_AS_CHANNEL: string;
 export function couldBeSecret(channel: string): boolean;
 export function newToken(): string;
-export function openSocket(WebSocket: unknown, url: string): any;
+export function openSocket(WebSocket: unknown, url: string, pin: string): any;
+export function pinOf(link: { pin?: string }): string;
 export function splitFrame(frame: string | Uint8Array): [Record<string, any>, (string | Uint8Array)?];
+export function warnOfCertificate(text: string, before: string): void;
 export function warnOfUnknown(options: object, known: string[]): void;
-export function whyUnreachable(url: string, cause: string): string;
+export function whyUnreachable(url: string, cause: string, pin?: string): string;

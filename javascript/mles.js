@@ -4,7 +4,7 @@
 // Ids such as J2.7 are clauses of spec/client.md, those with E of spec/entries.md, and A4 to A7 of spec/access.md.
 // Those with V are clauses of spec/history.md, and those with Y of spec/devices.md.
 //
-// The file has five parts: the protocol, entries, the history, the client, and guessing. Only servers without entries need the last one.
+// The file has six parts: the protocol, entries, the history, pins, the client, and guessing. Only servers without entries need the last one.
 
 const CONNECT_MS = 15_000; // from connect() to an open WebSocket
 const STABLE_MS = 10_000; // after so long a connection counts as a success, and the backoff starts again
@@ -37,6 +37,7 @@ const FRAME_MAX = 2 ** 30 + 8192; // bytes of the largest message that a server 
 const NAMES_MAX = 5000;
 const OWNERS_MAX = 50; // names in one report (Y1.1)
 const UNCONFIRMED = 'The server does not confirm the last messages.';
+const SELF_SIGNED = "A self-signed server needs a link with pin=, Node.js 20.16 or newer, and the package 'ws'.";
 export const SECRET_AS_CHANNEL = "The channel's name looks like the secret of a private channel, which the server must not see: "
   + 'pass its link to PrivateClient, or choose another name.';
 
@@ -111,7 +112,7 @@ export function faultOf({ name, channel, key = '' }) {
   return utf8(headerOf({ name, channel, key, live: '0'.repeat(32) })).length > HEADER_MAX ? 'The name or the channel is too long.' : '';
 }
 
-const FIELD = '(?:channel|key|name|secret|title)';
+const FIELD = '(?:channel|key|name|pin|secret|title)';
 const EQUALS = '(?:=|%(?:25)*3[dD])';
 const BLANK = /[\s\p{Cc}\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069]/u;
 const WRAPPER = /["'“”„<>`,;]/;
@@ -131,8 +132,8 @@ function trimBy(text, isExtra) {
 
 const lastField = (fragment) => fragment.slice(fragment.lastIndexOf('&') + 1);
 
-/** Whether a field contains a key in the form that `mles invite` generates, or a whole secret. */
-const isGenerated = (field) => /^(?:key=[a-z2-7]{26}|secret=[\w-]{43})$/.test(field);
+/** Whether a field contains a key in the form that `mles invite` generates, or a whole secret or pin. */
+const isGenerated = (field) => /^(?:key=[a-z2-7]{26}|(?:secret|pin)=[\w-]{43})$/.test(field);
 
 function withoutTail(fragment) {
   const hasBrackets = /%3C/i.test(lastField(fragment));
@@ -197,12 +198,12 @@ export function repairLink(given) {
   return `${text.slice(start, hash)}#${hasTail && !endsWithChosenKey(fragment) ? bare : fragment}`;
 }
 
-/** The parts of a link to a channel (spec/chat.md). What the link lacks is ''. */
+/** The parts of a link to a channel (spec/chat.md). What the link lacks is '', except that `pin` is then absent. */
 export function parseLink(link) {
   const [address, ...fragment] = repairLink(link).split('#');
   const members = new URLSearchParams(fragment.join('#').replaceAll('+', '%2B'));
-  const [channel, key, name] = ['channel', 'key', 'name'].map((member) => members.getAll(member).find(Boolean) ?? '');
-  return { address, channel, key, name, isReadOnly: members.has('read') };
+  const [channel, key, name, pin] = ['channel', 'key', 'name', 'pin'].map((member) => members.getAll(member).find(Boolean) ?? '');
+  return { address, channel, key, name, isReadOnly: members.has('read'), ...(members.has('pin') && { pin }) };
 }
 
 /** Whether a link is meant for a private channel, even if it is damaged (spec/private.md, D2.2 and D2.3). */
@@ -268,14 +269,15 @@ export function explainClose(code, opened = true, reason = '') {
 }
 
 /** Why a WebSocket did not open, as a sentence. Only the package 'ws' tells the cause; Node.js itself has one text for all. */
-export function whyUnreachable(url, cause) {
+export function whyUnreachable(url, cause, pin = '') {
   const { text } = explainClose(1006, false);
   const { location } = globalThis;
   const { host } = new URL(url, location?.href);
+  if (cause.startsWith('self-signed certificate')) return `${text.slice(0, -1)}: ${cause}. ${SELF_SIGNED}`;
   if (cause !== '' && !cause.startsWith('Received network error')) return `${text.slice(0, -1)}: ${cause}.`;
   if (host === location?.host) return text; // the page has come from there, so the certificate is trusted
   const advice = location === undefined ? '' : `: open https://${host} in a tab first`;
-  return `The server cannot be reached, or its certificate is not trusted${advice}.`;
+  return `The server cannot be reached, or its certificate is not trusted${advice}.${pin === '' ? '' : ` ${SELF_SIGNED}`}`;
 }
 
 /** An address as people write it, such as `mles.example:8077`, with its scheme. Throws a TypeError if it is none. */
@@ -612,6 +614,58 @@ export function authorizationOf(key) {
   return /^[!-~]+$/.test(key) ? `Bearer ${key}` : `Basic ${btoa(String.fromCharCode(...utf8(`:${key}`)))}`;
 }
 
+// --- Pins ---
+
+const WRONG_PIN = 'the certificate is not trusted, and does not match the pin in the link; ask the operator for a new link';
+
+/** A module of Node.js, or undefined in a browser. An import would break bundlers. */
+const builtin = (name) => globalThis.process?.getBuiltinModule?.(name);
+
+/** @type {(link: { pin?: string }) => string} The pin that this platform checks, or ''. Throws a TypeError if it is damaged. */
+export function pinOf({ pin }) {
+  if (pin === undefined || builtin('tls') === undefined) return '';
+  if (!BYTES_32.test(pin)) throw new TypeError('The pin in the link is damaged: copy the whole link again.');
+  return pin;
+}
+
+/**
+ * The options of 'ws' and 'https' that accept the pinned key, or a trusted certificate (T1.7). A class that ignores them
+ * makes its usual check. Node.js holds the request back until the listeners of `secureConnect` have run.
+ *
+ * @type {(pin: string) => { createConnection: (options: object) => object }}
+ */
+const pinnedOptions = (pin) => ({
+  createConnection(options) {
+    const servername = options.servername ?? (builtin('net').isIP(options.host) ? '' : options.host);
+    const socket = builtin('tls').connect({ ...options, path: undefined, servername, rejectUnauthorized: false });
+    return socket.once('secureConnect', () => {
+      if (!socket.authorized && pinOfPeer(socket) !== pin) socket.destroy(new Error(WRONG_PIN));
+    });
+  },
+});
+
+/** @type {(socket: object) => string | null} */
+function pinOfPeer(socket) {
+  try {
+    const key = socket.getPeerX509Certificate().publicKey.export({ type: 'spki', format: 'der' });
+    return builtin('crypto').createHash('sha256').update(key).digest('base64url');
+  } catch {
+    return null;
+  }
+}
+
+/** @type {(pin: string) => Function} As much of fetch() as this file uses. The fetch() of Node.js cannot check a pin. */
+const fetchWith = (pin) => (pin === '' ? (...request) => fetch(...request) : (url, { method, headers, signal }) => (
+  new Promise((resolve, reject) => {
+    const answered = (response) => resolve({ status: response.resume().statusCode, text: async () => '' });
+    builtin('https').request(url, { method, headers, signal, defaultPort: 443, ...pinnedOptions(pin) }, answered).on('error', reject).end();
+  })));
+
+/** @type {(text: string, before: string) => void} Waiting rarely fixes a certificate error, so Node.js prints each new one. */
+export function warnOfCertificate(text, before) {
+  if (globalThis.process?.on && text !== before && /certificate/i.test(text)) console.warn(`mles: ${text} The client keeps trying.`);
+}
+
 // --- The client ---
 
 const exitChecks = new Set();
@@ -670,10 +724,10 @@ export const CLOCK = {
     return () => exitChecks.delete(check);
   },
   /** Whether anything answers at the address of a WebSocket. */
-  async reach(url) {
+  async reach(url, pin = '') {
     try {
       const { href } = new URL('healthz', new URL(url, globalThis.location?.href).href.replace(/^ws/, 'http'));
-      await fetch(href, { mode: 'no-cors', cache: 'no-store' });
+      await fetchWith(pin)(href, { mode: 'no-cors', cache: 'no-store' });
       return true;
     } catch {
       return false;
@@ -706,8 +760,9 @@ export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CL
     const { channel = found.channel, key = found.key } = given;
     if (key === '') throw new TypeError('The key is missing.');
     if (couldBeSecret(channel)) throw new TypeError(SECRET_AS_CHANNEL);
-    const socket = new WebSocket(addressOf(found.address), 'mles-websocket');
-    let isOpen = false;
+    const url = addressOf(found.address);
+    const socket = openSocket(WebSocket, url, pinOf(found));
+    let [isOpen, cause] = [false, ''];
     const hangUp = () => {
       cancel();
       socket.onmessage = socket.onclose = null;
@@ -715,8 +770,9 @@ export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CL
     };
     const fail = ({ code, reason = '' }) => {
       hangUp();
+      const text = !isOpen && cause !== '' ? whyUnreachable(url, cause) : explainClose(code, isOpen, String(reason)).text;
       if (code === 4000) resolve(null);
-      else reject(Object.assign(new Error(explainClose(code, isOpen, String(reason)).text), { code }));
+      else reject(Object.assign(new Error(text), { code }));
     };
     const cancel = clock.after(CONNECT_MS, () => fail({ code: 1006 }));
     socket.onopen = () => {
@@ -730,7 +786,7 @@ export function describeKey(link, { WebSocket = globalThis.WebSocket, clock = CL
       resolve(description);
     };
     socket.onclose = fail;
-    socket.onerror = () => {}; // a close follows
+    socket.onerror = ({ message = '' }) => { cause = message; }; // a close follows
   });
 }
 
@@ -751,12 +807,12 @@ export function warnOfUnknown(options, known) {
 
 /**
  * The package 'ws' refuses a frame above 100 MiB by default. That limit is raised on the open socket, because a third
- * argument would displace the options of a subclass. A limit that the program has chosen stays.
+ * argument can displace the options of a subclass. A limit that the program has chosen stays.
  *
- * @type {(WebSocket: Function, url: string) => object}
+ * @type {(WebSocket: Function, url: string, pin: string) => object}
  */
-export function openSocket(WebSocket, url) {
-  const socket = new WebSocket(url, 'mles-websocket'); // T2.1
+export function openSocket(WebSocket, url, pin) {
+  const socket = new WebSocket(url, 'mles-websocket', ...(pin === '' ? [] : [pinnedOptions(pin)])); // T2.1
   socket.once?.('open', () => {
     if (socket._receiver?._maxPayload === WS_DEFAULT_MAX) socket._receiver._maxPayload = FRAME_MAX;
   });
@@ -850,6 +906,7 @@ export class Client extends EventTarget {
   #proven; // that is certain
   #retryFirst;
   #WebSocket;
+  #pin;
   #clock;
   #member = false; // has been one
   #hasBegun = false; // a history has begun to arrive
@@ -925,7 +982,8 @@ export class Client extends EventTarget {
     this.#retryFirst = retryFirst;
     this.#WebSocket = WebSocket;
     this.#clock = { ...CLOCK, ...clock };
-    this.#fetch = given.fetch ?? ((...request) => fetch(...request));
+    this.#pin = pinOf(found);
+    this.#fetch = given.fetch ?? fetchWith(this.#pin);
     this.#watchesKey = given.watchKey === true;
     if (!asksName) this.names.add(name);
     this.#chooseHistory(given);
@@ -1020,7 +1078,7 @@ export class Client extends EventTarget {
       // A server without watchers would take the header for a second join.
       if (this.#status !== 'joined' || this.keep === undefined) throw new Error('The client has not joined a server that supports reports.');
       if (utf8(header).length > HEADER_MAX || fields.owners?.length > OWNERS_MAX) throw new Error('The report is too long.');
-      const socket = new this.#WebSocket(this.url, 'mles-websocket');
+      const socket = openSocket(this.#WebSocket, this.url, this.#pin);
       const settle = (answer) => {
         cancel();
         socket.onmessage = socket.onclose = null;
@@ -1299,7 +1357,7 @@ export class Client extends EventTarget {
       this.#dials += 1;
       url += `${url.includes('?') ? '&' : '?'}try=${this.#dials}`;
     }
-    const socket = openSocket(this.#WebSocket, url);
+    const socket = openSocket(this.#WebSocket, url, this.#pin);
     socket.binaryType = 'arraybuffer';
     const link = {
       socket, mark: newSecret(), dialed: this.#clock.now(), opened: null, heard: null, tested: -Infinity, proven: -Infinity,
@@ -1446,7 +1504,7 @@ export class Client extends EventTarget {
     link.tested = this.#clock.now();
     if (probe.opened === null) { // perhaps the server is full, and answers
       const timeout = new Promise((resolve) => { link.timers.reach = this.#clock.after(CONNECT_MS, () => resolve(false)); });
-      const isThere = await Promise.race([this.#clock.reach(this.url), timeout]);
+      const isThere = await Promise.race([this.#clock.reach(this.url, this.#pin), timeout]);
       link.timers.reach();
       if (this.#link !== link || link.test !== test) return;
       if (!isThere) {
@@ -1488,7 +1546,7 @@ export class Client extends EventTarget {
     text = cause ?? text;
     if (code === 4000 && this.name === '') text = NO_NAME;
     if (code === 1009 && !omitted) retry = false; // X2.4: the same attempt would fail again
-    if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause);
+    if (link.opened === null && code === 1006) text = whyUnreachable(this.url, link.cause, this.#pin);
     if (lacksReceipts && code === 1000) [retry, text] = [this.rights !== 'read', UNCONFIRMED];
     if (link.closing && (this.#closes += 1) === CLOSES_MAX) [retry, text] = [false, UNCONFIRMED];
     if (code === 4002 && this.#member && this.#taken < TAKEN_MAX) {
@@ -1505,6 +1563,7 @@ export class Client extends EventTarget {
       if (this.#renames > 0) return this.#reconnect();
       text = `This key is in use on ${this.#ownNames.length} other devices on this channel: close one of them.`;
     }
+    const problemBefore = this.#problem;
     this.#problem = text;
     if (!retry || !(this.#member || this.#retryFirst)) {
       if (this.#reportWait !== null && this.#isAllAccepted) return this.#succeed();
@@ -1519,6 +1578,7 @@ export class Client extends EventTarget {
       if (isClosing) this.abort();
       return;
     }
+    warnOfCertificate(text, problemBefore);
     const backoff = Math.round(retryDelay(this.#tries, this.#clock.random()));
     const delay = this.#reportWait === null ? backoff : Math.min(backoff, REPORT_RETRY_MS);
     this.#tries += 1;

@@ -72,7 +72,7 @@ export function isPairingLink(link: string): boolean;
 /** Like parsePrivateLink(), but also accepts a pairing link. */
 export function parseSecretLink(link: string): ReturnType<typeof parsePrivateLink>;
 /** What the link lacks is ''. @throws TypeError unless it is an undamaged link to a private channel. */
-export function parsePrivateLink(link: string): { address: string; secret: string; title: string; key: string; name: string; isReadOnly: boolean };
+export function parsePrivateLink(link: string): { address: string; secret: string; title: string; key: string; name: string; isReadOnly: boolean; pin?: string };
 
 // For clients that speak the protocol themselves.
 

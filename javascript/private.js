@@ -287,11 +287,12 @@ export class PrivateClient extends EventTarget {
 
   constructor(link, { Client: Inner = Client, isPersonal = false, describeStub, ...options } = {}) {
     super();
-    const { address, secret, title, key, name, isReadOnly } = parsePrivateLink(String(link));
+    const { address, secret, title, key, name, pin, isReadOnly } = parsePrivateLink(String(link));
     needCrypto();
     if (options.channel !== undefined) throw new TypeError('The secret names the channel: leave out the option `channel`.');
     if (options.stubs !== undefined && describeStub === undefined) throw new TypeError('A stub cannot be decrypted: leave out the option `stubs`, or add `describeStub`.');
-    const rest = `#key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}&${isReadOnly ? 'read' : ''}`; // the & protects a final dot
+    const pinField = pin === undefined ? '' : `pin=${encodeURIComponent(pin)}&`;
+    const rest = `#${pinField}key=${encodeURIComponent(key)}&name=${encodeURIComponent(name)}&${isReadOnly ? 'read' : ''}`; // the & protects a final dot
     this.#position = options.position ?? undefined;
     const channel = this.#position === undefined ? '-' : parsePosition(this.#position).channel;
     const inner = new Inner(address + rest, { ...options, channel }); // it gets channel and uid before it connects

@@ -83,6 +83,8 @@ test('channel and name of a link', () => {
   assert.deepEqual(parseHash('#channel=%'), { ...none, channel: '%' });
   assert.deepEqual(parseHash(''), none);
   assert.deepEqual(parseHash('#key=k&name=e%CC%81&read'), { channel: '', key: 'k', name: 'e\u0301', isReadOnly: true });
+  const pinned = `#pin=${'A'.repeat(43)}&key=k`;
+  for (const hash of [pinned, hashOf(pinned), '#pin=damaged&key=k']) assert.deepEqual(parseHash(hash), { ...none, key: 'k' });
   assert.deepEqual(parseHash(hashOf('#channel=garden&key=k')), { ...none, channel: 'garden', key: 'k' });
   // Also if the link stands in a sentence.
   const marks = Array.from({ length: 95 }, (_, at) => `a${String.fromCharCode(32 + at)}b${String.fromCharCode(32 + at)}`.trim());

@@ -51,7 +51,7 @@ export const isProgram = (name) => /^[^\s@]+@[^\s@]+$|^mles-[0-9a-f]{8}$/.test(n
 export function parseHash(hash) {
   const { channel, key, name, isReadOnly } = parseLink(hash);
   // A server redirects /mles/TEXT to the channel TEXT, which may be the fragment of a link whose # was encoded.
-  if (key === '' && /^#(channel|key)=/.test(channel)) return parseHash(channel);
+  if (key === '' && /^#(channel|key|pin)=/.test(channel)) return parseHash(channel);
   return { channel: tidy(channel), key, name: key === '' ? tidy(name) : name, isReadOnly };
 }
 
@@ -63,7 +63,7 @@ export function moreOf(hash) {
 }
 
 /** Whether a text contains the fragment of a link to a channel, even an encoded one. */
-export const mentionsLink = (text) => /(#|%(25)*23)(channel|key|name|secret|title)\\?(=|%(25)*3d)/i.test(text);
+export const mentionsLink = (text) => /(#|%(25)*23)(channel|key|name|pin|secret|title)\\?(=|%(25)*3d)/i.test(text);
 
 /** Programs that find links in a text leave punctuation at their end out, and some take it for a style. */
 export const hashOf = (channel) => `#channel=${encodeURIComponent(channel)}`

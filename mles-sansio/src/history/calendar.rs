@@ -36,17 +36,15 @@ pub struct TrustedTime {
 pub struct DoubtedDates {
     /// The trusted time when the doubt began, in microseconds since 1970.
     pub since: u64,
-    /// The latest stored date at that time.
+    /// All doubted dates are before this one.
     pub until: u64,
 }
 
 impl DoubtedDates {
     /// The *from* time that hides every message which may be older than `from`.
     pub(crate) fn safe_start(self, from: u64) -> u64 {
-        // Until the clock has caught up, each new message is a microsecond later than the one before.
-        let end = self.until.saturating_add(DRIFT_MAX);
         if from > self.since {
-            from.max(end)
+            from.max(self.until)
         } else {
             from
         }
@@ -100,7 +98,7 @@ pub(crate) struct Calendar {
     /// The date of this run's last entry, or 0.
     last_given: u64,
     pub(crate) doubt: Option<Doubt>,
-    /// The dates of the doubt. They stay doubted if the clock only runs up to them.
+    /// The dates of the doubt. Only a clock that is set forward to them confirms them.
     pub(crate) doubted: Option<DoubtedDates>,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
@@ -130,7 +128,8 @@ impl Calendar {
             let since = self.doubted.map_or(stored.date, |earlier| earlier.since);
             self.doubted = Some(DoubtedDates {
                 since: since.min(stored.date),
-                until: newest,
+                // Until the clock has caught up, each new message is a microsecond later than the one before.
+                until: newest.saturating_add(DRIFT_MAX),
             });
         }
         let known_floor = self.floor;
@@ -201,7 +200,6 @@ impl Calendar {
         let elapsed = now
             .mono
             .micros_since(core::mem::replace(&mut self.observed_at, now.mono));
-        // A clock that is set forward to the doubted dates confirms them.
         let has_jumped = now.unix.saturating_sub(self.shown) > elapsed + DRIFT_MAX;
         let is_reached =
             |dates: &mut DoubtedDates| self.shown < dates.until && !is_ahead(dates.until, now);
@@ -282,8 +280,9 @@ impl Calendar {
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.shown) = (now.unix, now.unix);
         self.restored = self.restored.min(now.unix);
-        if self.doubt.take().is_some() {
-            (self.doubted, self.stored_at) = (None, None);
+        // A corrected date is an estimate, which can be too late.
+        if let (Some(_), Some(dates)) = (self.doubt.take(), &mut self.doubted) {
+            (dates.until, self.stored_at) = (now.unix.saturating_add(1), None);
         }
         self.has_corrected = true;
     }

@@ -287,10 +287,12 @@ fn a_clock_that_is_set_forward_shows_the_doubted_dates_unchanged() {
 
 /// V4.5, V8.4
 #[test]
-fn after_a_correction_a_later_key_reads_new_messages() {
+fn after_a_correction_a_later_key_reads_only_new_messages() {
     let mut server = after_a_jump_in_an_earlier_run();
     invite_guest(&mut server, START + 8);
-    server.step(Input::TrustClock { floor: 0 });
+    // This floor makes the corrected date too late.
+    server.step(Input::TrustClock { floor: START + 9 });
+    server.world.advance(HOUR / 60);
     server.post("m1");
     assert_eq!(count_for_guest(&server), 1);
 }

@@ -10,7 +10,9 @@ pub fn fold(name: &str) -> String {
         false => (!is_invisible(c)).then_some(c),
     });
     let normalized: String = visible.nfkc().collect();
-    normalized.split_whitespace().collect::<Vec<_>>().join(" ")
+    // Neither conversion alone joins "ẞ", "ß" and "SS".
+    let upper = normalized.to_lowercase().to_uppercase();
+    upper.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// White space, the Hangul fillers and the empty Braille pattern.
@@ -48,16 +50,18 @@ mod tests {
     fn look_alikes_have_the_folded_form_of_the_name() {
         for name in [
             " Zoë  M\t",
+            "zoË m",
             "Zoe\u{308} M",
             "Zoe\u{34f}\u{308}\u{a0}M",
             "\u{ff3a}oë\u{3164}M\u{2800}",
             "Z\u{ad}o\u{200b}ë\u{fe0f} \u{2060} M\u{e0041}\u{7f}",
             "\u{1d5b9}oë\nM\u{202c}\u{fffc}",
         ] {
-            assert_eq!(fold(name), "Zoë M", "{name:?}");
+            assert_eq!(fold(name), "ZOË M", "{name:?}");
         }
-        for name in ["zoë M", "Zoe M", "ZoëM", "Z\u{43e}ë M", "猫 👍"] {
+        for name in ["ZOE M", "ZOËM", "Z\u{41e}Ë M", "猫 👍"] {
             assert_eq!(fold(name), name);
         }
+        assert_eq!(["WEISS", "Weiß", "WEIẞ"].map(fold), ["WEISS"; 3]);
     }
 }

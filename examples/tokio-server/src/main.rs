@@ -561,5 +561,6 @@ fn fold(name: &str) -> String {
         _ => Some(c),
     });
     let normalized: String = visible.nfkc().collect();
-    normalized.split_whitespace().collect::<Vec<_>>().join(" ")
+    let upper = normalized.to_lowercase().to_uppercase();
+    upper.split_whitespace().collect::<Vec<_>>().join(" ")
 }

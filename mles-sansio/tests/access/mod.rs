@@ -45,6 +45,7 @@ impl World {
 fn fold(name: &str) -> String {
     let name = name.replace(['\u{7}', '\u{ad}', '\u{200b}', '\u{fe0f}'], "");
     let name: String = name.replace('\u{3164}', " ").nfkc().collect();
+    let name = name.to_lowercase().to_uppercase();
     name.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 

@@ -18,7 +18,7 @@ INVISIBLE = (
 def folded(name: str) -> str:
     """The section "Names"."""
     name = re.sub(INVISIBLE, "", re.sub(GAPS, " ", name))
-    return re.sub(" +", " ", unicodedata.normalize("NFKC", name)).strip(" ")
+    return re.sub(" +", " ", unicodedata.normalize("NFKC", name).lower().upper()).strip(" ")
 
 
 def is_imitation(uid: str, rules: list[Json], own_names: list[str]) -> bool:

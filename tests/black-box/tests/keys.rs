@@ -108,7 +108,7 @@ fn five_people(binary: &Binary) {
     let host = Host::start(binary, "#\n", "");
     let links = [
         "owner --channel garden,* --name Zoë",
-        "guest --channel garden --until 7d",
+        "guest --channel garden --until 7d --free-names",
         "hall --channel garden --read",
         "thermometer --channel garden --write",
     ];
@@ -300,10 +300,13 @@ fn invite_keeps_the_file_whole(binary: &Binary) {
     let text = fs::read_to_string(&path).unwrap();
     let added = text.strip_prefix("a - read b\n# no line end\n").unwrap();
     let columns: Vec<_> = added.split_whitespace().collect();
-    assert_eq!(columns, ["bob", key_of(&link), "read+write", "a"]);
+    assert_eq!(
+        columns,
+        ["bob", key_of(&link), "read+write", "a", "name=bob"]
+    );
 
     let full = fs::File::create("/dev/full").unwrap().into();
-    let args = ["invite", "bob", "-c", "a", "--config", &config];
+    let args = ["invite", "eve", "-c", "a", "--config", &config];
     let ended = Tool::with_stdout(binary, &args, &[], full).wait();
     ended.assert_error("nobody was invited");
     assert_eq!(fs::read_to_string(&path).unwrap(), text);
@@ -324,7 +327,7 @@ fn invite_keeps_the_file_whole(binary: &Binary) {
 fn a_bound_name_cannot_be_imitated(binary: &Binary) {
     let lines = "zoe zoe-0123456789 read+write * name=Zoë\nall - read+write c\n";
     let host = Host::start(binary, lines, "");
-    for uid in ["Zoë ", "Z\u{200b}oë-2", "Zoe\u{308}", "wss://"] {
+    for uid in ["Zoë ", "ZOË", "Z\u{200b}oë-2", "Zoe\u{308}", "wss://"] {
         host.server.assert_refuses(header(uid, "c"), 4001);
     }
     let post = |name: &str| {

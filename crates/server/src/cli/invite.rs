@@ -58,13 +58,15 @@ pub struct Invitation {
 pub struct InviteCommand {
     /// The line and the link.
     pub invitation: Invitation,
-    /// Says how far back the key can read. `None` for a write-only key.
+    /// Says how far back the key can read. `None` for a write-only key, and for empty channels.
     pub reach: Option<String>,
     /// Whether to print the links of the existing lines of WHO, and add nothing. The invitation's line is then empty.
     pub show: bool,
     /// Present for `--replace`. The invitation's line then contains only WHO, and the date of `--until`.
     #[doc(hidden)]
     pub replace: Option<KeysToReplace>,
+    /// Whether the key's name is its label, because the operator has chosen none.
+    has_default_name: bool,
     /// Says that the address in the link is out of date.
     warning: Option<String>,
     trust: TrustOptions,
@@ -130,8 +132,12 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let now = Timestamp::now();
     let rule = given.rule(now).map_err(mistake)?;
     let (settings, config_file) = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
-    let advice = "A key that you create with --from now can't.";
-    let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice);
+    let server = (settings.file.as_ref())
+        .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
+    let advice = "To hide older messages from a key, create the key with --from now.";
+    let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice)
+        .filter(|_| !given.show && !given.replace)
+        .filter(|_| reach::matters(&rule, &settings, server.as_ref()));
     let replace = given.replace.then(|| KeysToReplace {
         line: given.line,
         server: given.server.choose_by(given.config.clone(), &settings, env),
@@ -165,19 +171,16 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         reach,
         show,
         replace,
+        has_default_name: given.name.is_none() && !given.free_names,
         trust: TrustOptions::of(&settings, given.url.is_some(), env),
-        server: settings
-            .file
-            .as_ref()
-            .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env))
-            .map(|server| Location::Socket(server.socket().to_owned())),
+        server: server.map(|server| Location::Socket(server.socket().to_owned())),
         warning: former_address_warning(&settings)
             .filter(|_| given.url.is_none())
             .map(|warning| format!("warning: {warning}")),
     })
 }
 
-/// The invitation of `mles setup`, which opens the given channels, and may moderate all channels.
+/// The invitation of `mles setup`, which opens the given channels, and may list and moderate all channels.
 pub(super) fn invitation_for_operator(
     who: String,
     name: String,
@@ -196,6 +199,7 @@ pub(super) fn invitation_for_operator(
         channel,
         name: Some(name),
         moderate: true,
+        list: true,
         ..Invite::default()
     };
     let rule = options.rule(Timestamp::now())?;
@@ -217,8 +221,7 @@ impl Invite {
             (true, true) | (false, false) => Rights::ReadWrite,
         };
         let channels = parse_channels(&self.channel)?;
-        // Otherwise it could take the place of a member that sleeps (A5.4).
-        let own_name = (rights == Rights::Write).then(|| who.to_string());
+        let own_name = (!self.free_names).then(|| who.to_string());
         let name = self.name.as_deref().map(unquoted).map(visible).or(own_name);
         if let Some(fault) = name.as_deref().and_then(chat::fault) {
             return Err(format!("--name: {fault}"));

@@ -4,12 +4,14 @@ use mles_sansio::access::Rule;
 
 use mles_common::internal::fold_name as fold;
 
+use crate::program::banner::shell_word;
+
 /// The label and the bound name, in a form for comparisons.
 fn spellings(rule: &Rule) -> impl Iterator<Item = String> {
     [&*rule.who]
         .into_iter()
         .chain(rule.name.as_deref())
-        .map(|name| fold(name).to_lowercase())
+        .map(fold)
 }
 
 /// Whether both lines seem to belong to the same person or device.
@@ -17,9 +19,53 @@ pub(crate) fn have_one_holder(one: &Rule, other: &Rule) -> bool {
     spellings(one).any(|name| spellings(other).any(|other| other == name))
 }
 
+/// Checks that the label of a `new` key can be its name, without the operator saying so. The key would share its name,
+/// and the permission to delete that name's messages, with any earlier key of that name.
+pub(crate) fn check_as_name<'a>(
+    new: &Rule,
+    rules: impl Iterator<Item = &'a Rule>,
+    unix: u64,
+) -> Result<(), String> {
+    let (who, label) = (&new.who, fold(&new.who));
+    // Requests without a name use the first (Q2.3), and clients take the second for a bridge (A4.3).
+    if label == fold("http") || who.starts_with("wss://") {
+        return Err(format!(
+            "the label '{who}' can't be a user's name: add --name NAME"
+        ));
+    }
+
+    let reserves = |name: &str| {
+        let suffix = label.strip_prefix(&fold(name)).map(str::as_bytes);
+        matches!(suffix, Some([] | [b'-', b'2'..=b'9']))
+    };
+    for other in rules.filter(|other| other.key.is_some() && other.key != new.key) {
+        let is_valid = !other.is_expired(unix);
+        let holder = shell_word(other.who.to_string());
+        // An expired key still reserves its name.
+        let taken = match other.name.as_deref().filter(|name| reserves(name)) {
+            Some(name) if is_valid => format!("the key {holder} already has the name '{name}'"),
+            Some(name) => format!("the former key {holder} has reserved the name '{name}'"),
+            None if is_valid && fold(&other.who) == label => {
+                format!("another key already has the label {holder}")
+            }
+            None => continue,
+        };
+        let same = other.name.as_deref().unwrap_or(who);
+        return Err(format!(
+            "{taken}: add --name with a new name for another person, or --name {} for the same person{}",
+            shell_word(same.to_owned()),
+            match is_valid {
+                true => format!("; to give the existing key a channel, run mles grant {holder}"),
+                false => String::new(),
+            }
+        ));
+    }
+    Ok(())
+}
+
 /// Names the closest other label, if `who` is at most one typo away from that label or its bound name.
 pub(crate) fn suggestion<'a>(rules: impl Iterator<Item = &'a Rule>, who: &str) -> Option<String> {
-    let typed = fold(who).to_lowercase();
+    let typed = fold(who);
     let others = rules.filter(|rule| *rule.who != *who);
     let distances = others.filter_map(|rule| {
         let distance = spellings(rule)

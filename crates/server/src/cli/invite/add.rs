@@ -9,6 +9,7 @@ use std::time::Duration;
 use mles_common::client::link::Link;
 use mles_sansio::access::{Channels, Rule};
 
+use super::replace::for_link;
 use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
@@ -16,7 +17,7 @@ use crate::installation::hint;
 use crate::installation::locked_file::{LockedFile, remove_leftover};
 use crate::keys::edit::KeyText;
 use crate::keys::labels;
-use crate::keys::{self, KeyList, KeysWatch};
+use crate::keys::{self, KeyList, KeysWatch, Line};
 use crate::program::banner::shell_word;
 use crate::terminal::say;
 use crate::text_file;
@@ -29,6 +30,11 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     let Invitation {
         file, line, link, ..
     } = &invitation;
+    if command.has_default_name {
+        let others = list.lines.iter().map(|(_, other)| &other.0);
+        labels::check_as_name(&line.0, others, key_file::now())?;
+    }
+
     let shared_key = invitation.shared_key.as_ref();
     let (after, offer) =
         key_file::offer_to_operator((&before, after), &line.0.channels, shared_key);
@@ -90,7 +96,7 @@ pub(crate) fn print_link(link: &Link) -> Result<(), String> {
         .map_err(|error| format!("can't write to stdout: {error}"))
 }
 
-/// Prints the link of each valid line of WHO.
+/// Prints the link of each valid key of WHO.
 pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
     let invitation = &command.invitation;
     let (file, who) = (&invitation.file, &invitation.line.0.who);
@@ -99,10 +105,14 @@ pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
     let list = KeyList::parse(&content, invitation.shared_key.as_ref());
     let list = list.map_err(|mistakes| keys::first_mistake(&keys::about(file, mistakes)))?;
     let now = key_file::now();
-    let rules = list.lines.iter().map(|(_, line)| line);
-    let valid: Vec<_> = rules
-        .filter(|it| it.0.who == *who && !it.0.is_expired(now))
-        .collect();
+    let mut valid: Vec<Vec<Rule>> = Vec::new();
+    let rules = list.lines.iter().map(|(_, line)| &line.0);
+    for rule in rules.filter(|rule| rule.who == *who && !rule.is_expired(now)) {
+        match valid.iter_mut().find(|lines| lines[0].key == rule.key) {
+            Some(lines) => lines.push(rule.clone()),
+            None => valid.push(vec![rule.clone()]),
+        }
+    }
     if valid.is_empty() {
         let path = file.path.display();
         let advice = labels::suggestion(list.lines.iter().map(|(_, line)| &line.0), who);
@@ -111,17 +121,17 @@ pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
             .unwrap_or("to add one, give --channel in place of --show");
         return Err(format!("'{path}' has no valid key of {who}: {advice}"));
     }
-    for line in valid {
-        let link = invitation.link_for(&line.0);
+    for lines in valid {
+        let rule = for_link(&lines);
+        let link = invitation.link_for(&rule);
         print_link(&link)?;
         let notes = Vec::from_iter(
-            [line.explain(now)]
-                .into_iter()
-                .chain(commands(&link, &line.0, &command.trust))
-                .chain(private_note(&line.0))
+            (lines.into_iter().map(|rule| Line(rule).explain(now)))
+                .chain(commands(&link, &rule, &command.trust))
+                .chain(private_note(&rule))
                 .chain(command.warning.clone()),
         );
-        show_notes(invitation, &line.0, &notes, None);
+        show_notes(invitation, &rule, &notes, None);
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -179,7 +189,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
     let earlier = BTreeSet::from_iter(earlier.map(|other| &*other.who));
     let notes = [
         private_note(rule),
-        (rule.name.as_ref()).map(|name| format!("Other keys can't use the name '{name}' on any channel.")),
+        rule.name.is_none().then(|| "Anyone with the link can write under any name that is not bound to a key.".to_owned()),
         earlier.first().map(|who| format!("The earlier keys of {} stay valid. To add a channel without a new link, use 'mles grant {who} --channel NAME'. After a lost device, use 'mles invite {who} --replace'.", Vec::from_iter(earlier.iter().copied()).join(" and "))),
         (invitation.is_default_address).then(|| "The link uses the default address. To change it, give --url or --config.".to_owned()),
         is_private.then(|| "Only you can read the file. If the server runs as another user, let that user read it.".to_owned()),

@@ -19,8 +19,9 @@ use crate::cli::shared::server_location::ServerLocation;
 // Only --replace asks the server. Otherwise --port would look like the port of the link.
 #[command(mut_group("ServerLocation", |group| group.conflicts_with_all(["show", "channel"])))]
 pub(crate) struct Invite {
-    /// One-word label for the key, such as guest. The server's log shows this label.
-    #[arg(value_name = "WHO")]
+    /// One-word label for the key, such as bob. The server's log shows this label. It is also the
+    /// user's name, unless you give --name or --free-names.
+    #[arg(value_name = "WHO", verbatim_doc_comment)]
     pub(super) who: String,
 
     /// Channel that the key gives access to. For several channels, repeat the option or use
@@ -63,13 +64,18 @@ pub(crate) struct Invite {
     #[arg(long)]
     pub(super) read: bool,
 
-    /// Create a write-only key, for example for a sensor. Its bound name is WHO, or --name.
+    /// Create a write-only key, for example for a sensor.
     #[arg(long)]
     pub(super) write: bool,
 
-    /// Bind the key to this name, so that no other key can use the name.
+    /// Bind the key to this name instead of WHO. Only keys with this name can use it.
     #[arg(short = 'u', long, value_name = "NAME")]
     pub(super) name: Option<String>,
+
+    /// Bind no name, for a link that a group shares. Its users choose their own names, and can
+    /// write under any name that is not bound.
+    #[arg(long, verbatim_doc_comment, conflicts_with_all = ["name", "show", "replace"])]
+    pub(super) free_names: bool,
 
     /// Print the links of WHO's valid keys again, and change nothing.
     #[arg(long, conflicts_with_all = ["channel", "until", "from", "rate", "moderate", "list", "read", "write", "name"])]

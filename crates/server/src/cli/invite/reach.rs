@@ -4,6 +4,7 @@ use mles_sansio::access::{Channels, Rule};
 use mles_sansio::history::{Retention, Retentions};
 
 use crate::config::Settings;
+use crate::control::{ChannelRow, Client};
 use crate::keys::write_from;
 
 /// `None` for a write-only key. `settings` are those of the server, if they are known. `unix` is the time in
@@ -37,6 +38,25 @@ pub(crate) fn describe(
         (None, _) | (_, Some(_)) => "The key can read only new messages.".to_owned(),
     };
     rule.rights.may_read().then_some(text)
+}
+
+/// Whether the operator needs the description: the key has `from=`, or its channels may contain messages. `server` is
+/// the running server, if it was found.
+pub(crate) fn matters(rule: &Rule, settings: &Settings, server: Option<&Client>) -> bool {
+    if rule.from.is_some() || settings.archive.server.is_some() {
+        return true;
+    }
+    if let Some(server) = server {
+        let has_messages = |row: &ChannelRow| {
+            rule.covers(&row.channel) && (row.messages > 0 || row.archived > Some(0))
+        };
+        return (server.channels()).map_or(true, |rows| rows.iter().any(has_messages));
+    }
+
+    // An implied history file is in the directory of whoever runs the server.
+    let file = settings.config.history_file.as_ref();
+    let named = file.filter(|_| settings.archive.data_directory.is_none());
+    named.is_none_or(|file| file.try_exists().unwrap_or(true))
 }
 
 /// Without a configuration file or an archive, the server probably has options that a command can't see.

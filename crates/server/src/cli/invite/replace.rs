@@ -91,7 +91,7 @@ pub(super) fn run(
 }
 
 /// Combines the lines of one key, so that one link opens all their channels.
-fn for_link(lines: &[Rule]) -> Rule {
+pub(super) fn for_link(lines: &[Rule]) -> Rule {
     let mut rule = lines[0].clone();
     for line in &lines[1..] {
         for pattern in &line.channels {

@@ -118,6 +118,22 @@ fn moderate_and_from() {
 }
 
 #[test]
+fn the_label_is_the_name_unless_names_are_free() {
+    let name = |line: &str| {
+        let given: Invite = arguments::parse(line.split(' ').map(Into::into)).ok()?;
+        Some(given.rule(Timestamp::now()).unwrap().name)
+    };
+    for options in ["-c a", "-c a --read", "-c a --write"] {
+        assert_eq!(name(&format!("bob {options}")), Some(Some("bob".into())));
+        assert_eq!(name(&format!("bob {options} --free-names")), Some(None));
+    }
+    assert_eq!(name("bob -c a --name Rob"), Some(Some("Rob".into())));
+    for options in ["-c a --name Rob", "--replace", "--show"] {
+        assert_eq!(name(&format!("bob {options} --free-names")), None);
+    }
+}
+
+#[test]
 fn channel_names() {
     let load = |options: &str| {
         let line = format!("mles invite bob --keys k --url h {options}");

@@ -56,7 +56,9 @@ pub(crate) fn offer_to_operator(
         let labels = BTreeSet::from_iter(granted.rules.iter().map(|rule| &*rule.who));
         let labels = Vec::from_iter(labels).join(" and ");
         let fits = granted.content.len() as u64 <= keys::BYTES_MAX;
-        let note = format!("The page of {labels} now offers the new channel too.");
+        let note = format!(
+            "Also added the new channel to the key of {labels}, so that the chat page shows it."
+        );
         (fits && !labels.is_empty()).then_some((granted.content, Some(note)))
     };
     offer().unwrap_or((after, None))

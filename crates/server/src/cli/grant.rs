@@ -19,7 +19,7 @@ use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
 use crate::config::{Exit, Settings};
-use crate::control::Location;
+use crate::control::{Client, Location};
 use crate::installation::locked_file::LockedFile;
 use crate::installation::settings_for_keys;
 use crate::keys::Line;
@@ -55,6 +55,11 @@ pub(super) struct Options {
         verbatim_doc_comment
     )]
     from: Option<String>,
+
+    /// Also allow the keys to read these channels by a prefix in a feed, such as 'house.*'.
+    /// The keys then learn the names of those channels.
+    #[arg(long, conflicts_with = "remove", verbatim_doc_comment)]
+    list: bool,
 
     /// Take the channels away, and close the keys' sessions on them.
     #[arg(long)]
@@ -124,6 +129,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
             labels,
             line: given.line,
             from: from.transpose().map_err(error)?,
+            may_list: given.list,
             channels,
         },
         removes: given.remove,
@@ -162,8 +168,9 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     drop(file);
 
     if granted.rules.is_empty() {
-        say("The keys already list these channels.");
+        say("The keys already have these channels.");
     }
+    let server = Client::find(&command.server).ok();
     for mut rule in granted.rules {
         // The change is made, even if nobody reads this.
         let _ = writeln!(
@@ -187,9 +194,10 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
         }
         if !command.removes {
             rule.channels.clone_from(&command.grant.channels);
-            let advice =
-                "To hide them, repeat this command with --remove, and then with --from now.";
+            let advice = "To hide older messages, first take the channel away again with --remove. Then grant it \
+                 with --from now.";
             reach::describe(&rule, reach::known(&command.settings), now, advice)
+                .filter(|_| reach::matters(&rule, &command.settings, server.as_ref()))
                 .inspect(|text| say(text));
         }
     }

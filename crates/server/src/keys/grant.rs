@@ -20,6 +20,8 @@ pub struct Grant {
     pub(crate) channels: Vec<Channels>,
     /// Hides older messages of the added channels. In microseconds since 1970.
     pub(crate) from: Option<u64>,
+    /// Adds the permission `list` for the channels.
+    pub(crate) may_list: bool,
 }
 
 /// A key file in which keys have other channels.
@@ -43,7 +45,6 @@ impl KeyText<'_> {
             (
                 rule.rights,
                 rule.may_moderate,
-                rule.may_list,
                 rule.end,
                 grant.from.or(rule.from),
                 rule.name.clone(),
@@ -64,8 +65,9 @@ impl KeyText<'_> {
                         "the key of {who} has lines with different permissions or limits: choose one with --line"
                     ));
                 }
-                if grant.from.is_some() {
-                    let line = self.line_with_from(lines[0], grant, unix)?;
+                let adds_list = grant.may_list && !lines.iter().all(|line| line.may_list);
+                if grant.from.is_some() || adds_list {
+                    let line = self.own_line(lines[0], grant, unix)?;
                     if !edit.added.contains(&line) && !lines.contains(&&line) {
                         edit.added.push(line);
                     }
@@ -112,15 +114,18 @@ impl KeyText<'_> {
         self.granted(&edit, Vec::new())
     }
 
-    /// `from=` applies to a whole line, so the channels get a line of their own.
-    fn line_with_from(&self, holder: &Rule, grant: &Grant, unix: u64) -> Result<Rule, String> {
+    /// `from=` and `list` apply to a whole line, so the channels get a line of their own.
+    fn own_line(&self, holder: &Rule, grant: &Grant, unix: u64) -> Result<Rule, String> {
         let who = &holder.who;
-        if !holder.rights.may_read() || grant.from.is_some_and(|from| holder.is_expired(from)) {
+        if !holder.rights.may_read() {
             return Err(format!(
-                "a key of {who} is write-only, or expires before --from: omit --from"
+                "a key of {who} is write-only: omit --from and --list"
             ));
         }
-        if holder.key.as_ref() == self.shared {
+        if grant.from.is_some_and(|from| holder.is_expired(from)) {
+            return Err(format!("a key of {who} expires before --from: omit --from"));
+        }
+        if grant.from.is_some() && holder.key.as_ref() == self.shared {
             return Err(format!(
                 "--from would hide nothing, because {who} has the shared key"
             ));
@@ -143,7 +148,8 @@ impl KeyText<'_> {
         }
         let mut line = holder.clone();
         line.channels.clone_from(&grant.channels);
-        line.from = grant.from;
+        line.from = grant.from.or(holder.from);
+        line.may_list |= grant.may_list;
         Ok(line)
     }
 

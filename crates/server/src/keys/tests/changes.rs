@@ -15,6 +15,7 @@ fn for_bob(channel: &str) -> Grant {
         labels: vec!["bob".into()],
         line: None,
         from: None,
+        may_list: false,
         channels: vec![patterns::parse(channel).unwrap()],
     }
 }
@@ -69,6 +70,28 @@ fn a_grant_changes_only_the_channels_of_valid_keys() {
 }
 
 #[test]
+fn list_is_granted_only_for_the_given_channels() {
+    let mut grant = for_bob("x*");
+    grant.may_list = true;
+    let granted = |before: &str, grant: &Grant| outcome(key_text(before).grant(grant, FEBRUARY));
+    let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+
+    let first = "bob k read a*,x* from=2020-01-01 name=Bob";
+    let after = granted(first, &grant);
+    assert_eq!(
+        words(&after),
+        format!("{first} bob k read+list x* from=2020-01-01 name=Bob")
+    );
+    assert_eq!(granted(&after, &grant), after);
+    assert!(granted(&after, &for_bob("y")).starts_with("bob k read a*,x*,y "));
+    assert_eq!(
+        granted("bob k read+list a", &grant),
+        "bob k read+list a,x*\n"
+    );
+    assert!(granted("bob k write a", &grant).contains("is write-only"));
+}
+
+#[test]
 fn a_removal_reaches_every_line_of_the_key_or_says_why_not() {
     for (before, expected) in [
         (
@@ -114,6 +137,32 @@ fn each_replaced_key_keeps_its_own_permissions_and_rate() {
     );
     let list = KeyList::parse(&replaced.content, None).unwrap();
     assert!(list.lines[..4].iter().all(|(_, line)| line.0.is_expired(0)));
+}
+
+#[test]
+fn a_label_becomes_a_name_only_if_nobody_has_it() {
+    let rule = |line: &str| Line::parse(line).unwrap().unwrap().0;
+    for (label, other, error) in [
+        ("bob", "bobby k read a name=Bobby", None),
+        ("bob", "bob - read a", None),
+        ("bob", "bob k read a 1969-12-31", None),
+        ("bob-10", "x k read a name=bob", None),
+        ("bob", "Bob k read a", Some("has the label Bob")),
+        ("bob", "bob k read a name=Rob", Some("--name Rob for")),
+        ("bob", "x k read a name=Bob", Some("--name Bob for")),
+        ("bob-2", "x k read a name=Bob", Some("has the name 'Bob'")),
+        ("bob", "x k read a 1969-12-31 name=bob", Some("reserved")),
+        ("HTTP", "x k read a", Some("add --name NAME")),
+        ("wss://host", "x k read a", Some("add --name NAME")),
+    ] {
+        let rules = [rule(other), rule(&format!("{label} new read a"))];
+        let found = crate::keys::labels::check_as_name(&rules[1], rules.iter(), FEBRUARY).err();
+        let is_expected = match (&found, error) {
+            (Some(found), Some(error)) => found.contains(error),
+            (found, error) => found.as_deref() == error,
+        };
+        assert!(is_expected, "{label}, {other}: {found:?}");
+    }
 }
 
 #[test]

@@ -95,6 +95,10 @@ test('V3.2: an own message is deleted with the token that has sent it', async ()
   await w.client.delete(message);
   const url = `https://example.org/mles/c/messages/${A}.1`;
   assert.deepEqual(w.requests, [{ url, 'Mles-Token': token }]);
+
+  const later = joined();
+  await later.client.delete({ id: message.id, token: w.client.tokenOf(message) });
+  assert.deepEqual(later.requests, w.requests);
 });
 
 test('a request that cannot succeed is not sent', async () => {

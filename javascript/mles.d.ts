@@ -335,8 +335,10 @@ export class Client extends EventTarget {
   cancel(message: Message): boolean;
   /** Before connect(): a message of an earlier client that may not have arrived. It is sent again if the history lacks it; if that can't tell, its state becomes `doubt`. */
   recover(data: string | ArrayBuffer | ArrayBufferView): Message;
-  /** Deletes a message on the server, by its id, as send() has returned it, or with the token of its upload (Q6.1). Requires an earlier join. Rejected with a DeletionError. */
-  delete(target: string | Message | { id: string; uploadToken: string }): Promise<Deletion>;
+  /** Deletes a message on the server, by its id, as send() has returned it, or with the token that has sent it. Requires an earlier join. Rejected with a DeletionError. */
+  delete(target: string | Message | { id: string; token: string }): Promise<Deletion>;
+  /** The secret with which a later client can delete a message that this one has sent. */
+  tokenOf(message: Message): string | undefined;
   addEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void, options?: ListenerOptions): void;
   addEventListener(type: string, listener: any, options?: any): void;
   removeEventListener<K extends keyof Events>(type: K, listener: (event: Events[K]) => void): void;

@@ -1970,13 +1970,18 @@ export class Client extends EventTarget {
 
   // Deleting
 
+  /** The secret with which a later client can delete a message that this one has sent (V3.2). */
+  tokenOf(message) {
+    return this.#tokens.get(message) ?? this.#outgoing.token ?? undefined;
+  }
+
   /**
-   * Deletes a message on the server (V6.5). `target` is an id, an own message or an upload. Resolves to 'deleted', 'unstored' or 'expired'.
+   * Deletes a message on the server (V6.5). `target` is an id, an own message or `{ id, token }`. Resolves to 'deleted', 'unstored' or 'expired'.
    * Otherwise the promise is rejected with an Error whose `reason` is a key of DELETION_ERRORS.
    */
   async delete(target) {
     const id = idOf(target);
-    if (typeof target === 'string' || target?.uploadToken !== undefined ? parseId(id) === null : typeof target?.state !== 'string') {
+    if (typeof target === 'string' || target?.token !== undefined ? parseId(id) === null : typeof target?.state !== 'string') {
       throw new TypeError('delete() takes the id of a message, or a message that send() has returned.');
     }
     // To an older server, the route is an unknown address. Only the answer to the header tells that apart from an unknown message.
@@ -1985,7 +1990,7 @@ export class Client extends EventTarget {
     if (id === undefined) throw deletionError('failed', { text: 'The server has not reported an id for the message.' });
     const url = messagesUrl(this.url, this.channel);
     if (url === null) throw deletionError('unsupported', { text: 'The name of the channel cannot be part of an HTTP address.' });
-    const status = await this.#requestDeletion(`${url}/${id}`, target.uploadToken ?? this.#tokens.get(target) ?? this.#outgoing.token);
+    const status = await this.#requestDeletion(`${url}/${id}`, target.token ?? this.tokenOf(target) ?? null);
     if (status in DELETED) return DELETED[status];
     throw deletionError(NOT_DELETED[status] ?? 'failed', { status });
   }

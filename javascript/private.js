@@ -536,9 +536,12 @@ export class PrivateClient extends EventTarget {
 
   // Deleting
 
+  tokenOf(message) { return this.#inner.tokenOf(this.#sealed.get(message)); }
+
   /** As in Client. The server knows a message only by the ids of its entries, and each of them is deleted. */
-  async delete(target) {
-    if (target?.uploadToken !== undefined) return this.#inner.delete(target);
+  async delete(given) {
+    const token = given?.token;
+    const target = token === undefined ? given : given.id;
     const own = this.#sealed.get(target);
     const isEntry = typeof target === 'string' && target.includes('.'); // the id in an envelope
     const ids = isEntry ? [...this.#entries.values()].find(([first]) => first === target) ?? [target]
@@ -546,7 +549,7 @@ export class PrivateClient extends EventTarget {
     const entries = own?.state === undefined ? ids : [own, ...ids.filter((id) => id !== own.id)];
     if (entries.length === 0) throw Object.assign(new Error('This client does not know the entry of the message.'), { reason: 'failed' });
     const results = [];
-    for (const entry of entries) results.push(await this.#inner.delete(entry));
+    for (const entry of entries) results.push(await this.#inner.delete(token === undefined ? entry : { id: entry, token }));
     return results.includes('unstored') ? 'unstored' : results[0];
   }
 

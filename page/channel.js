@@ -192,10 +192,10 @@ export class Channel {
   /** The record for sessionStorage. */
   get session() {
     const { client: { name, key }, name: channel, invitation, needsKey, isLasting, draft, context, refusal } = this;
-    const { conversation: { reading }, outbox: { storedTexts: outbox }, viewport: { place } } = this.model;
+    const { conversation: { reading, tokens }, outbox: { storedTexts: outbox }, viewport: { place } } = this.model;
     const readMark = this.isKept ? undefined : reading.mark; // otherwise another window may have read further
     const notes = !this.isKept && this.model.storedNotes;
-    return { name, channel, key, invitation, needsKey, isLasting, wasKept: this.isKept, readMark, ...notes, place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
+    return { name, channel, key, invitation, needsKey, isLasting, wasKept: this.isKept, readMark, ...notes, tokens: [...tokens], place, draft, context, outbox, refusal, retriedAt: this.#retriedAt };
   }
 
   /** Updates the record in localStorage, unless another window has the channel. */

@@ -8,7 +8,7 @@ const RETRACTION_MS = 5000; // for the server to confirm a retraction
 
 /**
  * @typedef {{ accepted: boolean }} Outgoing What `send()` of a client has returned.
- * @typedef {string | Outgoing | { id: string, uploadToken: string }} Target An id, or an own message.
+ * @typedef {string | Outgoing | { id: string, token: string }} Target An id, or an own message.
  * @typedef {EventTarget & { delete(target: Target): Promise<string> }} Client
  */
 

@@ -45,7 +45,7 @@ function keysOf(storage) {
 // localStorage has an item for each channel, so that windows do not overwrite each other's channels:
 //   { channel, name, key, people, needsKey, isGranted, bell, onlyMentions, isQuiet, readMark, latestAt, shownAt, draft, context, refusal, retriedAt }
 // sessionStorage has a list of records for this tab, which wins after a reload:
-//   { channel, name, key, needsKey, isLasting, wasKept, invitation, readMark, place, draft, context, outbox, refusal, retriedAt }
+//   { channel, name, key, needsKey, isLasting, wasKept, invitation, readMark, place, draft, context, outbox, tokens, refusal, retriedAt }
 // Release 0.1.0 stored `readUntil`, `unsent` and `unsure`, which model/reading.js and model/outbox.js convert.
 // Both have `private` for a private channel, as in Channel.
 
@@ -96,7 +96,7 @@ export class Saved {
   /** Replaces the records of this tab. Returns false if their texts do not fit. */
   keepSession(records) {
     if (store('sessionStorage', this.#session, records.length === 0 ? null : records)) return true;
-    store('sessionStorage', this.#session, records.map(({ draft, context, outbox, ...rest }) => rest));
+    store('sessionStorage', this.#session, records.map(({ draft, context, outbox, tokens, ...rest }) => rest));
     return false;
   }
 }

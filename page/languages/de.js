@@ -105,7 +105,7 @@ export default {
   inviteCommand:
     'Jede Person braucht einen eigenen Link. Dieser Befehl gibt auf dem Server einen aus:',
   inviteAdvice:
-    'Ersetze „friend“ durch eine Bezeichnung für die Person. Läuft der Server als Dienst, beginne mit sudo.',
+    'Ersetze „friend“ durch den Namen der Person, in einem Wort. Läuft der Server als Dienst, beginne mit sudo.',
   copyCommand: 'Befehl kopieren',
   copyRefused: 'Der Browser lässt diese Seite nicht kopieren.',
 

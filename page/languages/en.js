@@ -100,7 +100,7 @@ export default {
     'Link copied, without your key. Others need an invitation of their own from the server’s operator.',
   inviteCommand: 'Each person needs a link of their own. This command prints one on the server:',
   inviteAdvice:
-    'Replace “friend” with a label for the person. If the server is a service, start with sudo.',
+    'Replace “friend” with the person’s name, in one word. If the server is a service, start with sudo.',
   copyCommand: 'Copy command',
   copyRefused: 'The browser does not let this page copy.',
 

@@ -101,7 +101,7 @@ export default {
     'Enlace copiado, sin tu clave. Los demás necesitan su propia invitación del administrador del servidor.',
   inviteCommand: 'Cada persona necesita su propio enlace. Este comando muestra uno en el servidor:',
   inviteAdvice:
-    'Sustituye «friend» por una etiqueta para la persona. Si el servidor es un servicio, empieza con sudo.',
+    'Sustituye «friend» por el nombre de la persona, en una sola palabra. Si el servidor es un servicio, empieza con sudo.',
   copyCommand: 'Copiar comando',
   copyRefused: 'El navegador no permite que esta página copie.',
 

@@ -107,7 +107,7 @@ export default {
   inviteCommand:
     'Chaque personne a besoin de son propre lien. Cette commande en affiche un sur le serveur :',
   inviteAdvice:
-    'Remplacez « friend » par un libellé pour la personne. Si le serveur est un service, commencez par sudo.',
+    'Remplacez « friend » par le nom de la personne, en un seul mot. Si le serveur est un service, commencez par sudo.',
   copyCommand: 'Copier la commande',
   copyRefused: 'Le navigateur n’autorise pas cette page à copier.',
 

@@ -104,6 +104,11 @@ export class ChatModel {
         record.overdue.filter(Array.isArray).map(([id, note]) => [id, note]),
       );
     }
+    if (Array.isArray(record.tokens)) {
+      conversation.tokens = new Map(
+        record.tokens.filter(Array.isArray).map(([id, token]) => [id, String(token)]),
+      );
+    }
     outbox.restore(storedItems(record));
     this.#copy = conversation.copy = outbox.copy = copy;
     conversation.isCatchingUp = true;

@@ -17,6 +17,8 @@ import { Timeline } from './timeline.js';
 
 /** Entries that a restored conversation starts with. */
 const RESTORED = 50;
+/** Own messages that stay deletable after a reload without a copy. */
+const TOKENS_MAX = 200;
 /** The newest entries that stay in memory, if the others can be loaded again and if they cannot. */
 const [TAIL, TAIL_WITHOUT_SOURCE] = [200, 2000];
 /** Entries that stay in memory on each side of the visible part. */
@@ -56,6 +58,12 @@ export class Conversation {
    * @type {Map<string, Entry['unstored']>}
    */
   overdue = new Map();
+  /**
+   * The tokens of own messages, by ID, for a tab that is reloaded without a copy.
+   *
+   * @type {Map<string, string>}
+   */
+  tokens = new Map();
 
   #listener;
   /** @type {Set<string>} Names that have joined or written. */
@@ -256,6 +264,22 @@ export class Conversation {
   }
 
   /**
+   * Keeps the token that has sent an own message. Without a bound name, only that token can delete
+   * the message (V3.2).
+   *
+   * @param {string} id
+   * @param {string | undefined} token
+   */
+  keepToken(id, token) {
+    const entry = this.timeline.get(id);
+    if (entry === undefined || token === undefined) return;
+    entry.token = token;
+    this.tokens.set(id, token);
+    if (this.tokens.size > TOKENS_MAX) this.tokens.delete([...this.tokens.keys()][0]);
+    this.save([entry]);
+  }
+
+  /**
    * The server has lost an own message in a crash, and has accepted it again under another ID.
    *
    * @param {Entry} entry
@@ -339,6 +363,7 @@ export class Conversation {
   /** @param {Entry} entry */
   #note(entry) {
     if (this.overdue.has(entry.id)) entry.unstored ??= this.overdue.get(entry.id);
+    if (this.tokens.has(entry.id)) entry.token ??= this.tokens.get(entry.id);
     this.messages.note(entry);
     const { claim } = entry;
     if (claim && (this.#knownNames.has(claim) || claim === this.messages.member.name))

@@ -38,7 +38,8 @@ import { updateOf } from './sequence.js';
  * @property {string} [fileName] Known before the payload is loaded. Empty for an image.
  * @property {import('../alerts.js').Alert} [caption] Known before the payload is loaded.
  * @property {string} [claim] The sender that the server names for an unopened private message.
- * @property {string} [uploadToken] Permits the deletion of an own upload.
+ * @property {string} [token] Permits the deletion of an own message (V3.2).
+ * @property {string} [uploadToken] The same for an own upload.
  * @property {boolean} [isRepeat] An earlier entry has the same `sent`.
  * @property {boolean} [isDeleted]
  * @property {'message' | 'change'} [unstored] The server may not have stored this message, or the

@@ -128,8 +128,9 @@ export class Message {
   /** @returns {import('../deletion.js').Target[]} What `delete()` of the client needs for each version. */
   get targets() {
     return this.versions.flatMap((entry) => {
-      const [id, { outgoing, uploadToken }] = [serverIdOf(entry), entry];
-      return outgoing ?? (id && uploadToken ? { id, uploadToken } : id) ?? [];
+      const id = serverIdOf(entry);
+      const token = entry.token ?? entry.uploadToken;
+      return entry.outgoing ?? (id && token ? { id, token } : id) ?? [];
     });
   }
 

@@ -25,6 +25,7 @@ import { Uploads, ticketFor } from './uploads.js';
  *   server. Null only if no connection has taken the message.
  * @property {boolean} wasTried A connection has taken the message.
  * @property {string} [sealed] The encrypted message, which must not be encrypted again (D3.1).
+ * @property {string} [token] That of the connection, which permits the deletion of the message.
  * @property {import('./upload.js').Ticket} [ticket] Set if the message is sent as an upload.
  *
  * @typedef {object} ItemState
@@ -41,6 +42,7 @@ import { Uploads, ticketFor } from './uploads.js';
  * @property {(data: Payload, sealed?: string) => Outgoing} send
  * @property {(message: Outgoing) => void} resend
  * @property {(message: Outgoing) => boolean} cancel
+ * @property {(message: Outgoing) => string | undefined} tokenOf
  * @property {(message: Outgoing) => string | undefined} [sealedOf]
  */
 
@@ -97,7 +99,7 @@ export function storedItems({ outbox, unsure, unsent, name }) {
 const newKey = () => `own-${crypto.getRandomValues(new Uint32Array(3)).join('-')}`;
 
 /** @type {(item: Item) => StoredItem} */
-const toStored = ({ key, time, name, data, after, wasTried, sealed, ticket }) => ({
+const toStored = ({ key, time, name, data, after, wasTried, sealed, token, ticket }) => ({
   key,
   time,
   name,
@@ -105,6 +107,7 @@ const toStored = ({ key, time, name, data, after, wasTried, sealed, ticket }) =>
   after,
   wasTried,
   sealed,
+  token,
   ticket: ticket && { ...ticket },
 });
 
@@ -212,6 +215,7 @@ export class Outbox {
       const item = known ?? this.#insert(given);
       if (given.wasTried && !item.wasTried) [item.wasTried, item.after] = [true, given.after];
       item.sealed ??= given.sealed;
+      item.token ??= given.token;
       if (!item.ticket?.isCancelled) item.ticket = given.ticket;
       if (known === undefined || this.#client === null) item.mustVerify = true;
     }
@@ -280,6 +284,7 @@ export class Outbox {
       if (arrived !== undefined) {
         arrived.key = item.key;
         this.#conversation.save([arrived]);
+        this.#conversation.keepToken(arrived.id, item.token);
         this.confirm(item, { id: serverIdOf(arrived) ?? '', ts: arrived.ts });
         continue;
       }
@@ -309,7 +314,9 @@ export class Outbox {
    * @param {Item} item
    */
   noteState(item) {
-    if (item.wasTried || item.outgoing?.state !== 'sent') return;
+    if (item.outgoing?.state !== 'sent') return;
+    item.token = this.#client?.tokenOf(item.outgoing);
+    if (item.wasTried) return;
     item.wasTried = true;
     item.after = this.#newest ?? { ts: 0 };
     this.#noteSealed(item);

@@ -149,3 +149,22 @@ for (const hasCopy of [false, true]) {
     }
   });
 }
+
+for (const hasCopy of [false, true]) {
+  for (const mode of ['accept', 'unconfirmed']) {
+    test(`V3.2: a reload keeps a message's token: ${mode}, copy ${hasCopy}`, async () => {
+      const server = Object.assign(new FakeServer(), { mode });
+      let page = await Page.open(server, { copy: hasCopy ? new FakeCopy() : null });
+      const [{ token }] = server.sockets;
+      const other = server.publish('alice: from another browser', { uid: 'alice' });
+      await settle();
+      await page.say('my PIN');
+      page = await (await page.reopen()).reopen();
+      const { messages, timeline } = page.model.conversation;
+      assert.deepEqual(
+        timeline.entries.flatMap((entry) => messages.resolveAlone(entry).targets),
+        [other.id, { id: server.messages[1].id, token }],
+      );
+    });
+  }
+}

@@ -294,6 +294,7 @@ export class Session {
     const { id, time = item.time } = outgoing;
     const entry = newEntry({ id, envelope, time, uid: this.#client.name, data: item.data });
     conversation.append(Object.assign(entry, { key: item.key, outgoing, isLive: true }));
+    conversation.keepToken(entry.id, this.#client.tokenOf(outgoing));
     if (entry.role === 'correction' || entry.role === 'takeBack') this.#listener.amended();
   }
 
@@ -303,6 +304,7 @@ export class Session {
     const entry = conversation.timeline.entries.find(({ outgoing }) => outgoing === message);
     if (entry === undefined || envelope === undefined || message.id === undefined) return;
     conversation.rename(entry, message.id, envelope);
+    conversation.keepToken(entry.id, this.#client.tokenOf(message));
   }
 
   /**

@@ -326,6 +326,7 @@ export class Page {
     this.model.outbox.uploads.stop();
     const record = { readMark: this.model.conversation.reading.mark };
     if (this.copy === null) record.outbox = this.model.outbox.storedTexts;
+    if (this.copy === null) record.tokens = [...this.model.conversation.tokens];
     meanwhile();
     return Page.open(this.server, { copy: this.copy, record, secret: this.secret });
   }

@@ -181,6 +181,7 @@ export class Uploads {
       if (isUnstored) entry.unstored = 'message';
       setPayload(entry, item.data);
       if (!conversation.append(entry)) conversation.save([entry]);
+      conversation.keepToken(entry.id, item.ticket?.token);
     }
     if (!isNew) return;
     clearTimeout(this.#awaited.get(item));

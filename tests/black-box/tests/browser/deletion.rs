@@ -17,7 +17,12 @@ fn delete(tab: &Tab, number: usize, result: &str) {
     ));
 }
 
-/// Without a key, the token proves who the author is, until the page reloads (V3.2, V3.3, V6.5).
+fn post_as_alice(server: &Server) -> u16 {
+    let head = "POST /mles/example?name=alice HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 2";
+    server.request(format!("{head}\r\n\r\nhi")).status
+}
+
+/// Without a key, the token proves who the author is, even after a reload (V3.2, V3.3, V6.5).
 pub(super) fn an_author_deletes(binary: &Binary) {
     let (server, tab) = alice_alone(binary);
     say(&tab, "hunter2");
@@ -53,12 +58,18 @@ pub(super) fn an_author_deletes(binary: &Binary) {
     tab.reload();
     tab.wait_for(JOINED);
     wait_until_shown(&tab, "alice|Deleted; alice|stays; bob|alice|Deleted|Oops");
-    delete(&tab, 1, "The message was only retracted.");
+    delete(&tab, 1, "The message was deleted from the server.");
+    wait_until_shown(&tab, "alice|Deleted; alice|Deleted; bob|alice|Deleted|Oops");
+    assert_eq!(server.history("example")[0], reply);
+
+    // The name alone proves nothing.
+    assert_eq!(post_as_alice(&server), 200);
     wait_until_shown(
         &tab,
-        "alice|Deleted; alice|Retracted; bob|alice|Deleted|Oops",
+        "alice|Deleted; alice|Deleted; bob|alice|Deleted|Oops; alice|hi",
     );
-    assert_eq!(server.history("example")[0], "alice: stays");
+    delete(&tab, 3, "The message was only retracted.");
+    assert!(server.history("example").contains(&"alice: hi".to_owned()));
     assert_clean(&tab, &["403"]);
 }
 
@@ -107,6 +118,9 @@ pub(super) fn a_private_message_is_deleted(binary: &Binary) {
     follow_link(&tab, &server, "");
     enter_as(&tab, "alice");
     say(&tab, "hunter2");
+    wait_until_shown(&tab, "alice|hunter2");
+    tab.reload();
+    tab.wait_for(JOINED);
     wait_until_shown(&tab, "alice|hunter2");
     delete(&tab, 0, "The message was deleted from the server.");
     wait_until_shown(&tab, "alice|Deleted");

@@ -633,7 +633,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__grant)
-            opts="-c -p -h --channel --from --remove --line --config --keys --port --control --help"
+            opts="-c -p -h --channel --from --list --remove --line --config --keys --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1049,7 +1049,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__invite)
-            opts="-c -u -p -h --channel --until --from --rate --moderate --list --read --write --name --show --replace --line --config --keys --url --port --control --help"
+            opts="-c -u -p -h --channel --until --from --rate --moderate --list --read --write --name --free-names --show --replace --line --config --keys --url --port --control --help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

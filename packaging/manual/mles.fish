@@ -148,7 +148,7 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -s c -l channel -d 'Ch
 complete -c mles -n "__fish_mles_using_subcommand invite" -l until -d 'Expiry date, such as 2027-01-31, or a time from now: 24h, 7d, 2w, 6 months, 1y. The key works until the end of that day in UTC.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l from -d 'Hide older messages from the key. Give now, a date such as 2026-12-26 (its start in UTC), or a time such as 2026-12-26T18:00:00Z.' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l rate -d 'Limit how much the key may send, such as 10/m or 120/m,256MiB/h. With none, the server\'s default rate does not apply to the key.' -r
-complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name, so that no other key can use the name' -r
+complete -c mles -n "__fish_mles_using_subcommand invite" -s u -l name -d 'Bind the key to this name instead of WHO. Only keys with this name can use it' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l line -d 'Replace only the key on this line of the key file' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l config -d 'The server\'s configuration file, which provides the key file and the address. You can also set MLES_CONFIG. [default: /etc/mles/mles.toml or ~/.local/share/mles/mles.toml, unless --keys is given]' -r
 complete -c mles -n "__fish_mles_using_subcommand invite" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
@@ -158,7 +158,8 @@ complete -c mles -n "__fish_mles_using_subcommand invite" -l control -d 'Use thi
 complete -c mles -n "__fish_mles_using_subcommand invite" -l moderate -d 'Allow the key to delete the messages of others'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l list -d 'Allow the key to read its channels by a prefix in a feed, such as \'house.*\'. The key then learns the names of those channels.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l read -d 'Create a read-only key, for example for a display'
-complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor. Its bound name is WHO, or --name'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l write -d 'Create a write-only key, for example for a sensor'
+complete -c mles -n "__fish_mles_using_subcommand invite" -l free-names -d 'Bind no name, for a link that a group shares. Its users choose their own names, and can write under any name that is not bound.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l show -d 'Print the links of WHO\'s valid keys again, and change nothing'
 complete -c mles -n "__fish_mles_using_subcommand invite" -l replace -d 'Revoke WHO\'s key, and print a new one with the same permissions and limits, for example after a lost phone. The exit status is 3 if the key file was changed, but no server has confirmed that the new link works.'
 complete -c mles -n "__fish_mles_using_subcommand invite" -s h -l help -d 'Print help (see more with \'--help\')'
@@ -173,6 +174,7 @@ complete -c mles -n "__fish_mles_using_subcommand grant" -l config -d 'The serve
 complete -c mles -n "__fish_mles_using_subcommand grant" -l keys -d 'Key file, if the configuration does not name one. You can also set MLES_KEYS' -r
 complete -c mles -n "__fish_mles_using_subcommand grant" -s p -l port -d 'Use the server on this port, if several servers are running' -r
 complete -c mles -n "__fish_mles_using_subcommand grant" -l control -d 'Use this control socket, if the server was started with --control. MLES_CONTROL also sets it' -r -F
+complete -c mles -n "__fish_mles_using_subcommand grant" -l list -d 'Also allow the keys to read these channels by a prefix in a feed, such as \'house.*\'. The keys then learn the names of those channels.'
 complete -c mles -n "__fish_mles_using_subcommand grant" -l remove -d 'Take the channels away, and close the keys\' sessions on them'
 complete -c mles -n "__fish_mles_using_subcommand grant" -s h -l help -d 'Print help (see more with \'--help\')'
 complete -c mles -n "__fish_mles_using_subcommand revoke" -l line -d 'Revoke only the key on this line of the key file' -r

@@ -1,5 +1,7 @@
 //! Says how far back a new key can read.
 
+use std::path::{Path, PathBuf};
+
 use mles_sansio::access::{Channels, Rule};
 use mles_sansio::history::{Retention, Retentions};
 
@@ -53,10 +55,16 @@ pub(crate) fn matters(rule: &Rule, settings: &Settings, server: Option<&Client>)
         return (server.channels()).map_or(true, |rows| rows.iter().any(has_messages));
     }
 
-    // An implied history file is in the directory of whoever runs the server.
-    let file = settings.config.history_file.as_ref();
-    let named = file.filter(|_| settings.archive.data_directory.is_none());
-    named.is_none_or(|file| file.try_exists().unwrap_or(true))
+    let file = settings.file.as_deref().and_then(named_history_file);
+    file.is_none_or(|file| file.try_exists().unwrap_or(true))
+}
+
+/// The history file that a configuration names. The settings of a command contain only a placeholder.
+fn named_history_file(config: &Path) -> Option<PathBuf> {
+    let args = ["mles".into(), "--config".into(), config.into()];
+    // Without variables, no file is implied, which would be in the directory of the command's user.
+    let settings = Settings::load(args.into_iter(), &|_| None, &|_| Vec::new());
+    settings.ok()?.config.history_file
 }
 
 /// Without a configuration file or an archive, the server probably has options that a command can't see.

@@ -15,6 +15,8 @@ black_box::once!(
     the_printed_commands_work_on_another_machine,
     the_operator_is_offered_new_channels_and_gains_nothing,
     an_invitation_warns_if_the_server_does_not_use_it,
+    only_an_invitation_to_older_messages_explains_from,
+    the_operator_reads_a_feed_and_grants_it,
     the_list_of_keys_shows_their_state_and_no_secret,
     every_command_finds_the_server_by_its_settings,
     a_command_reaches_no_other_server_than_the_named_one,
@@ -181,6 +183,38 @@ fn an_invitation_warns_if_the_server_does_not_use_it(binary: &Binary) {
     );
 }
 
+fn only_an_invitation_to_older_messages_explains_from(binary: &Binary) {
+    let home = Home::new(binary, "history-file = 'history.db'");
+    let explains = |who_and_channel: &str| {
+        let invited = home.run(&format!("invite {who_and_channel}"));
+        invited.stderr.concat().contains("--from now")
+    };
+    assert!(!explains("bob -c family"));
+
+    let server = home.serve();
+    home.run(&format!("pub {} hello", home.setup.stdout[0]));
+    assert!(explains("carol -c fam*"));
+    assert!(!explains("dave -c garden"));
+
+    drop(server);
+    assert!(explains("erin -c family"));
+}
+
+fn the_operator_reads_a_feed_and_grants_it(binary: &Binary) {
+    let home = Home::new(binary, "");
+    let _server = home.serve();
+    let own = &home.setup.stdout[0];
+    home.run(&format!("pub {own} --channel house.hall 21.5"));
+    let feed = |link: &str| format!("sub {link} --feed house.* --last 1 --history");
+    assert_eq!(home.run(&feed(own)).stdout, ["house.hall: 21.5"]);
+
+    let bob = home.run("invite bob -c family,house.*").stdout.remove(0);
+    home.start(&feed(&bob)).wait().assert_error("may not list");
+    home.run("grant bob -c house.* --list");
+    assert_eq!(home.run(&feed(&bob)).stdout, ["house.hall: 21.5"]);
+    assert_eq!(home.run("invite bob --show").stdout, [bob]);
+}
+
 fn the_list_of_keys_shows_their_state_and_no_secret(binary: &Binary) {
     let home = Home::new(binary, "");
     home.run("invite guest --channel family --read --until 2999-01-31");
@@ -207,7 +241,7 @@ fn the_list_of_keys_shows_their_state_and_no_secret(binary: &Binary) {
         .concat()
         .concat();
     assert!(
-        shown.contains("expires 2999-01-31") && shown.contains("read+write+moderate"),
+        shown.contains("expires 2999-01-31") && shown.contains("read+write+list+moderate"),
         "{shown}"
     );
     for line in content.lines().filter(|line| !line.starts_with('#')) {

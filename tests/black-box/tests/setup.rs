@@ -73,7 +73,7 @@ fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
     assert!(
         fs::read_to_string(keys)
             .unwrap()
-            .contains("+moderate  family,server,*  name=Zoë")
+            .contains("+list+moderate  family,server,*  name=Zoë")
     );
 
     let other = run(binary, &line.replace("/new/", "/other/"), &[]);
@@ -278,7 +278,8 @@ fn only_a_terminal_gets_a_qr_code(binary: &Binary) {
     ];
     let terminal = Terminal::start(env!("CARGO_BIN_EXE_foreground"), binary, &args);
     terminal.screen().wait_for(CORNER);
-    let piped = Tool::start(binary, &args, &[]).wait();
+    let second = [&args[..], &["--name", "Robert"]].concat();
+    let piped = Tool::start(binary, &second, &[]).wait();
     assert!(link(&piped).is_ascii() && !piped.stderr.concat().contains(CORNER));
 }
 

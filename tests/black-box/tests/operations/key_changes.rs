@@ -201,17 +201,20 @@ fn an_interrupted_write_leaves_the_file_whole(binary: &Binary) {
 fn a_second_invitation_points_to_grant(binary: &Binary) {
     let folder = TempDir::new();
     let path = folder.file("keys", format!("bob {GUEST} read a 1969-12-31\n"));
-    for has_valid_key in [false, true] {
-        let notes = start(binary, &format!("invite bob -c a --keys {path}"))
-            .wait()
-            .stderr
-            .concat();
-        assert_eq!(
-            ["stay valid", "mles grant bob"].map(|text| notes.contains(text)),
-            [has_valid_key; 2],
-            "{notes}"
-        );
+    let invite = |rest: &str| start(binary, &format!("invite {rest} -c a --keys {path}")).wait();
+    let first = invite("bob");
+    assert!(first.stdout[0].ends_with("&name=bob"), "{first:?}");
+    assert!(!first.stderr.concat().contains("stay valid"), "{first:?}");
+
+    let before = fs::read(&path).unwrap();
+    for label in ["bob", "Bob"] {
+        invite(label).assert_error("add --name");
     }
+    assert_eq!(fs::read(&path).unwrap(), before);
+
+    let notes = invite("bob --name bob").stderr.concat();
+    assert!(notes.contains("stay valid"), "{notes}");
+    assert!(notes.contains("mles grant bob"), "{notes}");
 }
 
 fn a_client_that_asks_for_its_name_reports_a_block(binary: &Binary) {
@@ -252,6 +255,7 @@ fn a_grant_hides_older_messages_or_says_that_it_does_not(binary: &Binary) {
         .assert_error("already lets anna read older messages of '*'");
     host.run("grant guest -c garden")
         .assert_error("choose one with --line");
+    assert_eq!(host.post(ANNA, "garden", "old").status, 200);
     let plain = host.run("grant guest -c garden --line 2");
     assert!(
         plain

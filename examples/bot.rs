@@ -1,8 +1,8 @@
 //! A chat bot: it greets new members, and answers "!roll" with a die.
 //!
-//!     cargo run -p examples --bin bot -- wss://localhost:8077 lobby FINGERPRINT
+//!     cargo run -p examples --bin bot -- 'LINK'
 //!
-//! The fingerprint is printed by the server. Without it, the server needs a certificate that this machine trusts.
+//! The link comes from `mles invite`. A server without keys prints one when it starts.
 
 use std::error::Error;
 use std::hash::{BuildHasher, RandomState};
@@ -24,30 +24,32 @@ fn main() -> ExitCode {
 
 fn run() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let [url, channel, fingerprint @ ..] = &args[..] else {
-        return Err("usage: bot URL CHANNEL [FINGERPRINT]".into());
+    let mut options = match &args[..] {
+        [link] => Options::from_link(link, NAME)?,
+        [_, channel] => Options::new(NAME, channel),
+        [_, channel, pin] => Options::new(NAME, channel).trust_fingerprint(pin),
+        _ => return Err("usage: bot LINK, or bot URL CHANNEL [PIN]".into()),
     };
-    let mut options = Options::new(NAME, channel).retry(true);
     if let Ok(key) = std::env::var("MLES_KEY") {
         options = options.key(key);
     }
-    if let [fingerprint] = fingerprint {
-        options = options.trust_fingerprint(fingerprint);
-    }
-    let client = Client::start(url, options)?;
+    let client = Client::start(&args[0], options.retry(true))?;
     while let Some(update) = client.next_update() {
         match update {
             // New messages include those that were sent while the bot reconnected, but not the history.
             Update::Message(message) if message.age.is_new() => {
                 if let (Some(name), Some("!roll")) = (message.name(), message.text()) {
                     let roll = RandomState::new().hash_one(0) % 6 + 1;
-                    client.send(chat::compose(NAME, &format!("{name} rolls a {roll}.")))?;
+                    client.send(chat::compose(
+                        &client.name(),
+                        &format!("{name} rolls a {roll}."),
+                    ))?;
                 }
             }
             // A member that joined during an outage may have left again.
             Update::Joined(join) if join.age == MessageAge::Live => {
                 let greeting = format!("Hello {}! Say !roll to roll a die.", join.name);
-                client.send(chat::compose(NAME, &greeting))?;
+                client.send(chat::compose(&client.name(), &greeting))?;
             }
             Update::Status(Event::Waiting { why }) => eprintln!("{NAME}: {why}"),
             Update::Status(Event::Connected) => eprintln!("{NAME}: connected"),

@@ -1,8 +1,8 @@
 //! Sends one message. The exit status is 0 if it has arrived.
 //!
-//!     cargo run -p examples --bin notify -- wss://localhost:8077 lobby "disk full" FINGERPRINT
+//!     cargo run -p examples --bin notify -- 'LINK' "disk full"
 //!
-//! The fingerprint is printed by the server. Without it, the server needs a certificate that this machine trusts.
+//! The link comes from `mles invite`. A server without keys prints one when it starts.
 
 use std::error::Error;
 use std::process::ExitCode;
@@ -20,17 +20,16 @@ fn main() -> ExitCode {
 
 fn run() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let [url, channel, text, fingerprint @ ..] = &args[..] else {
-        return Err("usage: notify URL CHANNEL TEXT [FINGERPRINT]".into());
+    let (mut options, text) = match &args[..] {
+        [link, text] => (Options::from_link(link, "notify")?, text),
+        [_, channel, text] => (Options::new("notify", channel), text),
+        [_, channel, text, pin] => (Options::new("notify", channel).trust_fingerprint(pin), text),
+        _ => return Err("usage: notify LINK TEXT, or notify URL CHANNEL TEXT [PIN]".into()),
     };
-    let mut options = Options::new("notify", channel).receive(false);
     if let Ok(key) = std::env::var("MLES_KEY") {
         options = options.key(key);
     }
-    if let [fingerprint] = fingerprint {
-        options = options.trust_fingerprint(fingerprint);
-    }
-    let client = Client::connect(url, options)?;
+    let client = Client::connect(&args[0], options.receive(false))?;
     client.send(&**text)?;
     client.close()?;
     Ok(())

@@ -1,9 +1,9 @@
 //! Mles without a library of this project: a WebSocket, and a first message that says who joins which channel.
 //! Prints what others send, and sends each line of its input.
 //!
-//!     SSL_CERT_FILE=~/.local/share/mles/local.pem cargo run -p examples --bin websocket -- wss://localhost:8077 lobby alice
+//!     cargo run -p examples --bin websocket -- wss://example.org lobby alice
 //!
-//! The variable is only for a server on this machine with a self-signed certificate: this is where it keeps that.
+//! This program does not check pins. For a self-signed server, set SSL_CERT_FILE to its certificate (docs/hosting.md).
 
 use std::error::Error;
 use std::process::ExitCode;

@@ -22,7 +22,7 @@ pub fn check(bytes: &[u8]) {
             "a private link has a secret"
         );
     }
-    if let Some(Err(_)) = link.secret {
+    if matches!(link.secret, Some(Err(_))) || link.trust().is_err() {
         return;
     }
     assert!(!has_exposed_secret(&link.address), "D2.3");

@@ -1,7 +1,7 @@
 //! The thread of a client. It runs the state machine, and waits for the socket and the user.
 
 use std::collections::VecDeque;
-use std::io::{ErrorKind, Read};
+use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::sync::mpsc::{Receiver, sync_channel};
@@ -15,7 +15,7 @@ use mles_common::client::{Action, ActivityFlag, EVENTS, Event, Machine, Output, 
 use mles_common::internal::WAIT_PING;
 use mles_common::io::address::Address;
 use mles_common::io::thread::{self, SERVICE, lock};
-use mles_common::tls::client_trust::client_config;
+use mles_common::tls::client_trust::{CERTIFICATE_ERROR, TrustHints, client_config};
 use mles_common::websocket::Incoming;
 use mles_sansio::ConnId;
 use mles_sansio::access::Denial;
@@ -50,7 +50,7 @@ impl Handle {
         let (history, reports_deletions) = (options.history()?, options.deletions);
         let device = options.device_fields()?;
         let query = options.query();
-        let options = options.check()?;
+        let options = options.check(&link)?;
         let inbox = Inbox::new(options.config.channel.clone(), history.position.clone());
         let target = Target {
             address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
@@ -93,6 +93,7 @@ impl Handle {
             requests: VecDeque::new(),
             events: Vec::new(),
             joined: false,
+            has_warned: false,
             reports_deletions,
             furthest_upload: Upload::default(),
         };
@@ -132,6 +133,8 @@ struct Driver {
     events: Vec<Report>,
     /// Whether the server has let the client in: it has sent something, or stayed silent for long enough.
     joined: bool,
+    /// Whether a certificate error has gone to stderr since the last connection.
+    has_warned: bool,
     reports_deletions: bool,
     furthest_upload: Upload,
 }
@@ -373,6 +376,7 @@ impl Driver {
                 if delivery.frame.payload.len() > self.target.max_message => {}
             Action::Tell(event) => {
                 self.joined |= matches!(event, Event::CaughtUp { .. });
+                self.warn_of_certificate(&event);
                 match (&mut self.sealer, event) {
                     (Some(sealer), Event::Received(delivery)) => {
                         sealer.open(&delivery, envelope, &mut self.events);
@@ -380,6 +384,18 @@ impl Driver {
                     (Some(_) | None, event) => self.events.push(Report::event(event, envelope)),
                 }
             }
+        }
+    }
+
+    /// A refused certificate needs a person, and a program may never look at the status. The commands print it themselves.
+    fn warn_of_certificate(&mut self, event: &Event) {
+        self.has_warned &= *event != Event::Connected;
+        if let Event::Waiting { why } = event
+            && why.starts_with(CERTIFICATE_ERROR)
+            && self.target.hints == TrustHints::LIBRARY
+            && !std::mem::replace(&mut self.has_warned, true)
+        {
+            let _ = writeln!(io::stderr(), "mles: {why}"); // The event reports it, too.
         }
     }
 

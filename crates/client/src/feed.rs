@@ -81,8 +81,8 @@ pub enum Update {
 pub struct Feed(Arc<Queue>);
 
 impl Feed {
-    /// Starts a feed without waiting for the server. `url` may be an invitation link, which supplies the key and the
-    /// name. The options come from [`Options::feed`]. Of the other options, the key, the trust, `retry`, `since`,
+    /// Starts a feed without waiting for the server. `url` may be an invitation link, which supplies the key, name and
+    /// pin. The options come from [`Options::feed`]. Of the other options, the key, the trust, `retry`, `since`,
     /// `max_message` and [`resume_feed`](Options::resume_feed) apply.
     ///
     /// # Errors
@@ -96,7 +96,7 @@ impl Feed {
         }
         let (hints, history, cursor) = (options.hints, options.history.clone(), options.cursor);
         let asks_name = options.name_from_key && link.bound_name().is_none();
-        let options = options.check()?;
+        let options = options.check(&link)?;
         let list = feed_list::parse(&options.config.channel);
         let list =
             list.map_err(|why| Error::Invalid(format!("the list of channels is invalid: {why}")))?;

@@ -52,7 +52,7 @@ impl Options {
         Inner::new(name, channel).into()
     }
 
-    /// The channel, key and name of a link, such as `mles invite` prints. The link is also the address to connect to.
+    /// The channel, key, name and pin of a link, such as `mles invite` prints. The link is also the address to connect to.
     /// `name` is used if the link has none. A name that came with the key gets a number while another device uses it.
     ///
     /// ```
@@ -62,7 +62,7 @@ impl Options {
     /// ```
     ///
     /// # Errors
-    /// The link has no channel, or a damaged secret.
+    /// The link has no channel, or a damaged secret or pin.
     pub fn from_link(link: &str, name: &str) -> Result<Self, Error> {
         let link = Link::parse(link);
         let name = link.name.as_deref().unwrap_or(name);
@@ -81,6 +81,7 @@ impl Options {
         };
         let is_bound = link.bound_name().is_some();
         let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
+        options.inner.trust = link.trust().map_err(invalid)?;
         options.inner.config.key = link.key;
         Ok(options)
     }
@@ -188,13 +189,14 @@ impl Options {
         self
     }
 
-    /// The servers that the client trusts. Default: [`Trust::System`].
+    /// The servers that the client trusts. Default: [`Trust::System`], and the server with the pin of the link.
     #[must_use]
     pub fn trust(self, trust: Trust) -> Self {
         self.trust_if_valid(Ok(trust))
     }
 
-    /// Trusts the server whose certificate has this SHA-256 fingerprint. Servers print it.
+    /// Trusts the server with this pin, or whose certificate has this SHA-256 fingerprint. Servers print both, and only
+    /// the pin stays the same when the certificate is renewed.
     #[must_use]
     pub fn trust_fingerprint(self, fingerprint: &str) -> Self {
         self.trust_if_valid(Trust::fingerprint(fingerprint))
@@ -310,7 +312,13 @@ impl Options {
         self.device.as_ref().map(device).transpose()
     }
 
-    pub(crate) fn check(self) -> Result<Inner, Error> {
+    /// `link` is the address to connect to.
+    pub(crate) fn check(mut self, link: &Link) -> Result<Inner, Error> {
+        let linked = link.trust().map_err(|why| Error::Invalid(why.to_owned()))?;
+        if self.inner.trust == Trust::System {
+            self.inner.trust = linked;
+        }
+
         let empty = "the key is empty: give the server's key, or none";
         let empty = self.empty_key.then(|| empty.to_owned());
         match empty.or(self.trust_error) {

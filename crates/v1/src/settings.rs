@@ -40,8 +40,13 @@ pub(crate) struct Arguments {
     /// PEM file with the server's certificate, or the certificate of the CA that signed it
     #[arg(long, value_name = "FILE", group = "trust")]
     ca: Option<PathBuf>,
-    /// SHA-256 fingerprint of the server's certificate, as the server prints it
-    #[arg(long, value_name = "SHA256", group = "trust")]
+    /// Pin that the server prints, or SHA-256 fingerprint of its certificate
+    #[arg(
+        long,
+        value_name = "SHA256",
+        group = "trust",
+        allow_hyphen_values = true
+    )]
     fingerprint: Option<String>,
     /// Accept any certificate. Anyone on the network path can then read and change messages
     #[arg(long, group = "trust")]
@@ -137,6 +142,7 @@ impl Settings {
             return Err("v1 is not encrypted, so it can't join a private channel: give the server's address, and a name with --channel".into());
         }
         let server = Address::parse_typed(&link.address)?;
+        let linked_trust = link.trust()?;
         let mut warnings = Vec::new();
         let server_key = server_key(link.key, given.key_file, &mut warnings)?;
         let mut channels = channels(&given.channel);
@@ -160,7 +166,7 @@ impl Settings {
                 Trust::fingerprint(&text).map_err(|why| format!("--fingerprint: {why}"))?
             }
             (None, None) if given.insecure => Trust::Anyone,
-            (None, None) => Trust::System,
+            (None, None) => linked_trust,
         };
         Ok(Self {
             url: link.address,

@@ -5,7 +5,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_e
 use unicode_normalization::UnicodeNormalization;
 
 use super::secret::Secret;
+use crate::io::address::Address;
 use crate::io::text::{is_blank, trimmed};
+use crate::tls::Pin;
+use crate::tls::client_trust::Trust;
 
 mod repair;
 
@@ -19,6 +22,8 @@ pub struct Link {
     pub channel: Option<String>,
     /// Further channels of an invitation, which the chat page also opens.
     pub more: Vec<String>,
+    /// The public key of a self-signed server, or why nothing may be joined with this link.
+    pub pin: Option<Result<Pin, &'static str>>,
     /// The key of an invitation.
     pub key: Option<Key>,
     /// A suggestion. With a key, it is the name that the key is bound to.
@@ -67,8 +72,10 @@ impl Link {
             )),
             secret => Some(secret.ok_or(DAMAGED)),
         };
+        let pin = member("pin").and_then(|value| Pin::from_link(&value));
         Self {
             secret,
+            pin: has("pin").then_some(pin.ok_or(DAMAGED_PIN)),
             title: text("title"),
             address,
             channel: text("channel"),
@@ -101,6 +108,28 @@ impl Link {
         self.name.as_deref().filter(|_| self.key.is_some())
     }
 
+    /// The servers that a client with this link accepts, unless its user has chosen others.
+    ///
+    /// # Errors
+    /// The pin is damaged.
+    pub fn trust(&self) -> Result<Trust, &'static str> {
+        Ok(match self.pin.transpose()? {
+            Some(Pin(hash)) => Trust::AnyOf(vec![Trust::Fingerprint(hash), Trust::System]),
+            None => Trust::System,
+        })
+    }
+
+    /// Takes the pin of another link to the same server, if this link has none.
+    pub fn inherit_pin(&mut self, other: &Self) {
+        let server = |link: &Self| {
+            let address = Address::parse_typed(&link.address).ok()?;
+            Some((address.name, address.port))
+        };
+        if server(self) == server(other) {
+            self.pin = self.pin.or(other.pin);
+        }
+    }
+
     /// The address at which plain HTTP publishes on the channel, with the key.
     #[must_use]
     pub fn reveal_for_curl(&self) -> String {
@@ -119,11 +148,15 @@ impl Link {
         let encode = |value: &[u8]| percent_encode(value, ENCODED).to_string();
         let text = |value: Option<&str>| value.map(|it| encode(it.as_bytes()));
         let more = Vec::from_iter(self.more.iter().map(|it| encode(it.as_bytes())));
+        // The pin precedes the secret or the key, whose forms show where the link ends.
+        let pin = self.pin.and_then(Result::ok).map(Pin::for_link);
         let members = [
+            ("pin", pin.clone().filter(|_| secret.is_some())),
             ("secret", text(secret.as_deref())),
             ("title", text(self.title.as_deref())),
             ("channel", text(self.channel.as_deref())),
             ("more", (!more.is_empty()).then(|| more.join(","))),
+            ("pin", pin.filter(|_| secret.is_none())),
             ("key", self.key.as_ref().map(|it| encode(it.as_bytes()))),
             ("name", text(self.name.as_deref())),
         ];
@@ -172,6 +205,7 @@ pub fn mentions_secret(text: &str) -> bool {
 }
 
 const DAMAGED: &str = "the secret is damaged: copy all of its 43 characters, or the whole link; a server's key does not work here";
+const DAMAGED_PIN: &str = "the pin in the link is damaged: copy the whole link again";
 const CHANGED: &str = "the link was changed on its way, and others may have seen its secret: ask for a new private channel";
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
@@ -283,6 +317,34 @@ mod tests {
         assert_eq!(Link::parse(&link.reveal()), link);
         assert!(!format!("{link:?}").contains("k+"));
         assert_eq!(Link::parse("h#name=z&key=").bound_name(), None);
+    }
+
+    #[test]
+    fn a_pin_precedes_the_key_or_the_secret() {
+        let (pin, secret) = (format!("{}8", "_".repeat(42)), "A".repeat(43));
+        for text in [
+            format!("https://h/#channel=a&pin={pin}&key=k&name=B"),
+            format!("https://h/#pin={pin}&secret={secret}&key=k"),
+            format!("https://h/#pin={pin}&key=k"),
+        ] {
+            let link = Link::parse(&format!("Join <{text}> now."));
+            assert_eq!(link.pin, Some(Ok(Pin([0xff; 32]))), "{text}");
+            assert_eq!(link.reveal(), text);
+            for damaged in ["", &pin[1..]] {
+                let link = Link::parse(&text.replace(&pin, damaged));
+                assert!(link.trust().unwrap_err().contains("copy the whole link"));
+            }
+        }
+    }
+
+    #[test]
+    fn a_pin_is_inherited_only_for_the_same_server() {
+        let pinned = Link::parse(&format!("https://h:1/mles/#pin={}", "A".repeat(43)));
+        for (address, inherits) in [("wss://h:1", true), ("h:2", false), ("other:1", false)] {
+            let mut link = Link::parse(address);
+            link.inherit_pin(&pinned);
+            assert_eq!(link.pin.is_some(), inherits, "{address}");
+        }
     }
 
     /// Y4.1

@@ -17,6 +17,7 @@ use rustls::{
 };
 
 use crate::io::file::NamedFile;
+use crate::tls::Pin;
 use crate::tls::pem::trusted_certificates;
 
 /// The servers that a client trusts.
@@ -27,7 +28,7 @@ pub enum Trust {
     /// Servers with a certificate from one of these authorities, or with one of these certificates. The name is
     /// checked.
     Certificates(Vec<CertificateDer<'static>>),
-    /// The server whose certificate has this SHA-256 fingerprint. The name is not checked.
+    /// The server whose certificate or public key has this SHA-256 hash. The name and the dates are not checked.
     Fingerprint([u8; 32]),
     /// Servers that at least one of these accepts.
     AnyOf(Vec<Trust>),
@@ -36,7 +37,7 @@ pub enum Trust {
 }
 
 impl Trust {
-    /// Parses a fingerprint, see [`parse_fingerprint`].
+    /// Parses a pin or a fingerprint, see [`parse_fingerprint`].
     ///
     /// # Errors
     ///
@@ -60,6 +61,8 @@ impl Trust {
 pub struct TrustHints {
     ca: &'static str,
     fingerprint: &'static str,
+    /// All places that a pin or a fingerprint can come from.
+    pin: &'static str,
     /// Names the key of a server.
     pub key: &'static str,
 }
@@ -69,18 +72,21 @@ impl TrustHints {
     pub const LIBRARY: Self = Self {
         ca: "Trust::pem_file",
         fingerprint: "Trust::fingerprint",
+        pin: "the link or Trust::fingerprint",
         key: "Options::key",
     };
     /// For the client commands.
     pub const COMMAND_LINE: Self = Self {
         ca: "--ca",
         fingerprint: "--fingerprint",
+        pin: "the link or --fingerprint",
         key: "MLES_KEY or --key-file",
     };
     /// For the server's connections to peers.
     pub const PEERS: Self = Self {
         ca: "--peer-ca",
         fingerprint: "--peer-fingerprint",
+        pin: "--peer-fingerprint",
         key: "--peer-key-file",
     };
 }
@@ -108,7 +114,10 @@ pub fn client_config(trust: &Trust, hints: TrustHints) -> Result<Arc<ClientConfi
 )]
 pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String {
     let TrustHints {
-        ca, fingerprint, ..
+        ca,
+        fingerprint,
+        pin,
+        ..
     } = hints;
     use CertificateError as E;
     let what = match error {
@@ -133,7 +142,7 @@ pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String 
             "has a signature that can't be checked here, made with {UNCOMMON}: give {fingerprint} with the SHA-256 fingerprint of the certificate"
         ),
         E::ApplicationVerificationFailure => format!(
-            "has another fingerprint: check {fingerprint}, and whether this is the right server"
+            "has another fingerprint or key: check whether this is the right server, and whether {pin} is up to date"
         ),
         E::NotValidForName => {
             format!("is for other names: use one of them in the address, or give {fingerprint}")
@@ -151,8 +160,11 @@ pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String 
         ),
         _ => format!("is not accepted: {error}; give {fingerprint} with what the server prints"),
     };
-    format!("the server's certificate {what}")
+    format!("{CERTIFICATE_ERROR} {what}")
 }
+
+/// How each text of [`certificate_error`] begins.
+pub const CERTIFICATE_ERROR: &str = "the server's certificate";
 
 /// The name in what rustls reports, such as `DnsName("mles.example")` or `IpAddress(192.0.2.1)`.
 fn bare_name(reported: &str) -> String {
@@ -232,8 +244,9 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let digest = ring::digest::digest(&ring::digest::SHA256, own);
-        let mut fingerprints = self.fingerprints.iter();
-        if self.accepts_all || fingerprints.any(|known| known == digest.as_ref()) {
+        let is_match =
+            |hash: &[u8; 32]| hash == digest.as_ref() || Pin::of(own) == Some(Pin(*hash));
+        if self.accepts_all || self.fingerprints.iter().any(is_match) {
             return Ok(ServerCertVerified::assertion());
         }
         // A certificate in the file is accepted itself, even if it is one of an authority, which webpki rejects.
@@ -248,6 +261,11 @@ impl ServerCertVerifier for Verifier {
         let Err(Error::InvalidCertificate(error)) = verified else {
             return verified;
         };
+        // The user has named a server and no CA, so advice about CAs would mislead.
+        let is_pinned = !self.fingerprints.is_empty() && self.known.is_empty();
+        if is_pinned && error == CertificateError::UnknownIssuer {
+            return Err(CertificateError::ApplicationVerificationFailure.into());
+        }
         let is_issuer = |name: &Vec<u8>| {
             let mut all = chain.iter().chain([own]);
             all.any(|certificate| contains(certificate, name))
@@ -348,15 +366,19 @@ pub fn show_fingerprint(bytes: &[u8]) -> String {
     bytes.collect::<Vec<_>>().join(":")
 }
 
-/// Parses a SHA-256 fingerprint: 32 bytes in hex, with or without colons, hyphens or spaces, and with the prefixes of
-/// servers, browsers and OpenSSL, such as `sha256 Fingerprint=`.
+/// Parses a [`Pin`], or a SHA-256 fingerprint: 32 bytes in hex, with or without colons, hyphens or spaces, and with the
+/// prefixes of servers, browsers and OpenSSL, such as `sha256 Fingerprint=`.
 ///
 /// # Errors
 /// One line that says what to do.
 pub fn parse_fingerprint(text: &str) -> Result<[u8; 32], String> {
+    if let Some(Pin(hash)) = Pin::parse(text.trim()) {
+        return Ok(hash);
+    }
+
     let wrong = || {
         format!(
-            "there is no SHA-256 fingerprint in '{text}': give 32 bytes in hexadecimal, as the server prints it"
+            "there is no SHA-256 fingerprint in '{text}': give the whole pin that the server prints, or 32 bytes in hexadecimal"
         )
     };
     let sha1 = || format!("'{text}' is a SHA-1 fingerprint: give that of SHA-256, with 32 bytes");

@@ -349,10 +349,10 @@ pub(super) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// certificates.
         "peer-ca": File(1), example: &["peers.pem"];
 
-        /// SHA-256 fingerprint of a peer's certificate, as the peer prints it. If you also set `peer-ca`, a certificate
-        /// has to match only one of the two settings.
+        /// Pin that a peer prints, or SHA-256 fingerprint of its certificate. Only the pin stays the same after a
+        /// renewal. If you also set `peer-ca`, a certificate has to match only one of the two settings.
         "peer-fingerprint": Text("SHA256", ANY),
-            example: &["6c572a0b008e1df2439a5b70c1e68f3d2491b07c5ed819a642fb3087d56e931c"];
+            example: &["sha256//bFcqCwCOHfJDmltw+eaPPSSRsHxe2Bmm/vswh9Vukxw="];
 
         /// Mles server without peering support to share channels with. Your server connects to the other server as a
         /// client, once for each channel in use, and uses the shared key if you have set one. Among servers that are

@@ -36,7 +36,7 @@ pub struct Peering {
     /// Certificates of peers, or of the authorities that signed them. Without this and without fingerprints, the
     /// authorities that the operating system trusts.
     pub ca: Option<NamedFile>,
-    /// SHA-256 fingerprints of certificates of peers, which are valid for any name.
+    /// SHA-256 hashes of the certificates or public keys of peers, which are valid for any name.
     pub fingerprints: Vec<[u8; 32]>,
     /// Servers without peering that this one is bridged to (B1.1), without repeats: at most
     /// [`BRIDGES_MAX`](crate::config::BRIDGES_MAX).

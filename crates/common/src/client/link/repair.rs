@@ -6,6 +6,7 @@
 use super::has_exposed_secret;
 use crate::client::secret::Secret;
 use crate::io::text::{is_blank, trimmed};
+use crate::tls::Pin;
 
 /// The address and the fragment of the link in a text. `None` if the text contains no fragment.
 pub(super) fn split(pasted: &str) -> Option<(String, String)> {
@@ -124,11 +125,12 @@ fn is_fixed_form(field: &str) -> bool {
     field == "read" || is_generated(field)
 }
 
-/// Whether a field is a key from `mles invite`, or a secret.
+/// Whether a field is a key from `mles invite`, a pin, or a secret.
 fn is_generated(field: &str) -> bool {
     let is_base32 = |byte| matches!(byte, b'a'..=b'z' | b'2'..=b'7');
     match field.split_once('=') {
         Some(("key", key)) => key.len() == GENERATED_KEY_LENGTH && key.bytes().all(is_base32),
+        Some(("pin", pin)) => Pin::from_link(pin.as_bytes()).is_some(),
         Some(("secret", secret)) => Secret::parse(secret).is_some(),
         Some(_) | None => false,
     }
@@ -150,7 +152,7 @@ fn strip_encoded<'a>(text: &'a str, code: &str) -> Option<&'a str> {
     start.eq_ignore_ascii_case(code).then_some(rest)
 }
 
-const FIELDS: [&str; 5] = ["channel", "key", "name", "secret", "title"];
+const FIELDS: [&str; 6] = ["channel", "key", "name", "pin", "secret", "title"];
 
 const TRACKING: [&str; 3] = ["?utm_", "?fbclid=", "?gclid="];
 

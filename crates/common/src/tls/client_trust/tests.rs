@@ -97,6 +97,8 @@ fn fingerprints() {
         &format!("sha256:{plain}"),
         &colons.replace(':', " "),
         &colons.replace(':', "-"),
+        &format!("{}q6s", "q6ur".repeat(10)),
+        &format!("sha256//{}q6s=\n", "q6ur".repeat(10)),
     ] {
         assert_eq!(Trust::fingerprint(text), Ok(Trust::Fingerprint([0xab; 32])));
     }

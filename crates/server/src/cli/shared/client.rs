@@ -22,12 +22,12 @@ use crate::keys::patterns::text_of;
 pub(crate) mod common;
 pub(crate) mod task;
 
-/// Parses the arguments of a client. The value of `--channel` may begin with a hyphen, unless it is an option of the
+/// Parses the arguments of a client. A channel or a pin may begin with a hyphen, unless it is an option of the
 /// command: after `--channel $UNSET --live`, the client must not join a channel named `--live`.
 pub(crate) fn parse<T: Parser>(arguments: impl Iterator<Item = OsString>) -> Result<T, Exit> {
     arguments::parse(hyphens::join_values(
         arguments,
-        &["--channel", "-c"],
+        &["--channel", "-c", "--fingerprint"],
         T::command(),
     ))
 }
@@ -127,6 +127,7 @@ pub(crate) fn complete(
         Some(key) => KeySource::Environment(key),
         None => check.secret(&CLIENT_KEY, env),
     };
+    check.mistakes.extend(link.trust().err().map(str::to_owned));
     if let Some(Err(wrong)) = config.fingerprint.as_deref().map(parse_fingerprint) {
         check.mistakes.push(format!("--fingerprint: {wrong}"));
     }
@@ -160,6 +161,7 @@ fn add_private(link: &mut Link, channel: &str, private: Option<Link>) -> Result<
     if !channel.is_empty() || link.channel.as_ref().is_some_and(|linked| **linked != *own) {
         return Err("both a secret and a channel are given: leave the channel out, or MLES_SECRET and --secret-file for a channel that is not private".to_owned());
     }
+    link.inherit_pin(&private);
     if link.key.is_none() {
         (link.key, link.name) = (private.key, private.name);
     }

@@ -44,7 +44,7 @@ pub struct CommandConfig {
     #[arg(long, value_name = "FILE", group = "trust", value_parser = named_file("--ca"))]
     pub ca: Option<NamedFile>,
 
-    /// SHA-256 fingerprint of the server's certificate, as the server prints it.
+    /// Pin that the server prints, or SHA-256 fingerprint of its certificate.
     #[arg(long, value_name = "SHA256", group = "trust")]
     pub fingerprint: Option<String>,
 

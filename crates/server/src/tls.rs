@@ -7,5 +7,5 @@ pub mod reload;
 pub mod self_signed;
 pub mod server;
 
-pub use mles_common::tls::{fingerprint, parse_fingerprint, trusted_certificates};
+pub use mles_common::tls::{Pin, fingerprint, parse_fingerprint, trusted_certificates};
 pub use server::{CertificateResolver, Identity, load_identity, server_config, with_resumption};

@@ -74,7 +74,7 @@ fn a_certificate_for_the_network(binary: &Binary) {
     for url in [
         format!("Page         https://192.0.2.7:{port}/"),
         format!("             https://nas.local:{port}/"),
-        format!(" talk wss://192.0.2.7:{port} "),
+        format!(" talk 'https://192.0.2.7:{port}/#channel=lobby&pin="),
         format!("mles listens on https://192.0.2.7:{port}/ ("),
     ] {
         let stdout = server.stdout();
@@ -140,9 +140,9 @@ fn certificates_by_name(binary: &Binary) {
         "none was made"
     );
     // No authority has signed the first one: who connects from a terminal has to know it.
-    let fingerprint = format!("--fingerprint {}", one.fingerprint());
-    let command = server.stdout().wait_for("talk wss://localhost:");
-    assert!(command.ends_with(&fingerprint), "{command}");
+    let command = server.stdout().wait_for("talk 'https://localhost:");
+    assert!(command.contains("&pin="), "{command}");
+    server.stdout().wait_for(&one.fingerprint());
     for (name, expected) in [
         ("one.example", &one),
         ("www.two.example", &two),
@@ -180,7 +180,7 @@ fn the_name_to_open(binary: &Binary) {
     server.stdout().wait_for(&url);
     server
         .stdout()
-        .wait_for(&format!(" talk wss://mles.example:{port} "));
+        .wait_for(&format!(" talk 'https://mles.example:{port}/#"));
 }
 
 /// SIGHUP: new files are shown from then on, sessions stay, and there is an answer if there is nothing new.

@@ -58,7 +58,7 @@ impl Host {
             .wait_for(&format!("keys reloaded: added {who}"));
         let [link] = ended.stdout.try_into().unwrap();
         let curl = format!(
-            "{}/mles/garden?key={}'",
+            "{}/mles/garden?key={}' | grep -qx 200",
             url.replace("wss", "https"),
             key_of(&link)
         );

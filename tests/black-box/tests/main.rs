@@ -40,6 +40,7 @@ mod operator;
 mod page;
 mod peering;
 mod peers_url;
+mod pins;
 mod private;
 mod process;
 mod public_server;

@@ -31,7 +31,7 @@ fn start_reload_and_stop(binary: &Binary) {
     let status = format!("STATUS={}", server.stdout().wait_for("mles listens on "));
     assert_eq!(ready, ["READY=1", &status]);
     // Whoever reads the log of a service is another user, and does not know the certificate.
-    server.stdout().wait_for("--channel lobby --fingerprint ");
+    server.stdout().wait_for("#channel=lobby&pin=");
     server.signal(Signal::HUP);
     // systemd 253 and newer want to know when the reload began, by the clock that they use.
     let reloading = told(&socket);

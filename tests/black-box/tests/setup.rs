@@ -24,6 +24,15 @@ fn run(binary: &Binary, line: &str, variables: &[(&str, &str)]) -> Ended {
     Tool::start(binary, &Vec::from_iter(line.split(' ')), variables).wait()
 }
 
+fn run_with(binary: &Binary, line: &str, config: &str, data: &TempDir) -> Ended {
+    let data = data.path().to_str().unwrap();
+    run(
+        binary,
+        line,
+        &[("MLES_CONFIG", config), ("XDG_DATA_HOME", data)],
+    )
+}
+
 #[track_caller]
 fn link(ended: &Ended) -> &str {
     ended.assert_code(0);
@@ -48,25 +57,24 @@ fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
         "setup localhost:{port} --name Zoë --config {}/new/mles.toml",
         folder.path().display()
     );
-    let setup = run(binary, &line, &[]);
+    let home = Arc::new(TempDir::new());
+    let variables = [("XDG_DATA_HOME", home.path().to_str().unwrap())];
+    let setup = run(binary, &line, &variables);
     let own = link(&setup);
     let [start, invite] = next_commands(&setup);
     let server = Launch::new(binary)
+        .home(&home)
         .line(&format!("{start} --port {port} --limit 1"))
         .start();
-    let invited = run(binary, invite, &[]);
+    let invited = run(binary, invite, &variables);
     server.log().wait_for("keys reloaded: added bob");
     server.assert_refuses(header("eve", "family"), 4001);
 
     let friend = link(&invited);
     for rest in ["one", "two", "--channel ~AAAAAAAAAAAAAAAAAAAAAA pairing"] {
-        run(binary, &format!("pub {friend} --insecure {rest}"), &[]).assert_code(0);
+        run(binary, &format!("pub {friend} {rest}"), &[]).assert_code(0);
     }
-    let archived = run(
-        binary,
-        &format!("sub {own} --insecure --history --since 1h"),
-        &[],
-    );
+    let archived = run(binary, &format!("sub {own} --history --since 1h"), &[]);
     assert_eq!(archived.stdout, ["one", "two"]);
     let keys = folder.path().join("new/keys");
     assert_eq!(fs::metadata(&keys).unwrap().permissions().mode() & 0o77, 0);
@@ -84,11 +92,7 @@ fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
             .contains("first stop the other program"),
         "{other:?}"
     );
-    let again = run(
-        binary,
-        &line,
-        &[("XDG_DATA_HOME", server.home().path().to_str().unwrap())],
-    );
+    let again = run(binary, &line, &variables);
     assert_eq!(link(&again), own);
     assert!(next_commands(&again)[0].starts_with("restart"), "{again:?}");
 }
@@ -330,7 +334,7 @@ fn a_former_address_is_reported_and_one_command_changes_it(binary: &Binary) {
     ] {
         let folder = TempDir::new();
         let config = folder.file("mles.toml", before);
-        let run = |line: &str| run(binary, line, &[("MLES_CONFIG", &config)]);
+        let run = |line: &str| run_with(binary, line, &config, &folder);
         let expected = link(&run(&format!("setup {old} --name A"))).replace(old, new);
         let shown = run("invite a --show");
         assert_eq!(
@@ -348,9 +352,14 @@ fn a_former_address_is_reported_and_one_command_changes_it(binary: &Binary) {
 
     let folder = TempDir::new();
     let config = folder.file("mles.toml", "");
-    let run = |line: &str| run(binary, line, &[("MLES_CONFIG", &config)]);
+    let run = |line: &str| run_with(binary, line, &config, &folder);
     let at_home = link(&run("setup 10.213.77.91 --name A")).to_owned();
-    let public = at_home.replace("10.213.77.91:8077", "example.org");
+    let fields = at_home
+        .split('&')
+        .filter(|field| !field.starts_with("pin="));
+    let public = Vec::from_iter(fields)
+        .join("&")
+        .replace("10.213.77.91:8077", "example.org");
     assert_eq!(link(&run("setup example.org --change-address")), public);
     assert_eq!(link(&run("setup 10.213.77.91 --change-address")), at_home);
 

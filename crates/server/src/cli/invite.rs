@@ -15,6 +15,7 @@ use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
 use super::setup::installation::running_server;
+use super::shared::server_key::ServerKey;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
@@ -32,10 +33,8 @@ pub(super) mod add;
 mod options;
 pub(super) mod reach;
 mod replace;
-mod trust;
 
 pub(super) use options::Invite;
-use trust::TrustOptions;
 
 /// What `mles invite` adds and prints. Line and link have no key yet.
 #[derive(Clone, Debug)]
@@ -67,9 +66,9 @@ pub struct InviteCommand {
     pub replace: Option<KeysToReplace>,
     /// Whether the key's name is its label, because the operator has chosen none.
     has_default_name: bool,
-    /// Says that the address in the link is out of date.
-    warning: Option<String>,
-    trust: TrustOptions,
+    /// What the operator should know about the address and the pin in the link.
+    link_notes: Vec<String>,
+    server_key: ServerKey,
     /// The running server that has read the settings.
     server: Option<Location>,
 }
@@ -89,7 +88,9 @@ impl Invitation {
     /// without its secret (Y4.1).
     #[must_use]
     pub fn link_for(&self, rule: &Rule) -> Link {
-        link_for(self.link.address.clone(), rule)
+        let mut link = link_for(self.link.address.clone(), rule);
+        link.pin = self.link.pin;
+        link
     }
 }
 
@@ -118,9 +119,11 @@ fn link_for(address: String, rule: &Rule) -> Link {
 
 /// Only the link goes to stdout.
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
-    let command = load(args, env)?;
+    let mut command = load(args, env)?;
+    let pinned = command.server_key.add_pin(&mut command.invitation.link);
+    command.link_notes.extend(pinned.note);
     Ok(match &command.replace {
-        Some(keys) => replace::run(&command.invitation, keys, command.warning)?,
+        Some(keys) => replace::run(&command.invitation, keys, command.link_notes)?,
         None if command.show => add::show(&command)?,
         None => add::run(command)?,
     })
@@ -157,7 +160,11 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         Some(url) => page_at(url),
         None => public_page(&settings),
     };
-    let link = link_for(address.map_err(mistake)?, &rule);
+    let mut link = link_for(address.map_err(mistake)?, &rule);
+    link.pin = given.url.as_deref().and_then(|url| Link::parse(url).pin);
+    link.trust()
+        .map_err(|why| mistake(format!("--url: {why}")))?;
+    let server_key = ServerKey::at(&link.address, &settings, env);
     let invitation = Invitation {
         file,
         shared_key: config.key.read().unwrap_or_default(),
@@ -172,11 +179,13 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
         show,
         replace,
         has_default_name: given.name.is_none() && !given.free_names,
-        trust: TrustOptions::of(&settings, given.url.is_some(), env),
+        server_key,
         server: server.map(|server| Location::Socket(server.socket().to_owned())),
-        warning: former_address_warning(&settings)
-            .filter(|_| given.url.is_none())
-            .map(|warning| format!("warning: {warning}")),
+        link_notes: Vec::from_iter(
+            former_address_warning(&settings)
+                .filter(|_| given.url.is_none())
+                .map(|warning| format!("warning: {warning}")),
+        ),
     })
 }
 

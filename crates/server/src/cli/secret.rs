@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
@@ -11,11 +12,14 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::shared::arguments;
+use super::shared::server_key::ServerKey;
 use super::{Arguments, Failure};
 use crate::config::exit::{Exit, IN_ARGUMENTS};
 use crate::config::layer::Env;
 use crate::config::page_address::page_at;
+use crate::installation::{data_directory, settings_for_keys};
 use crate::terminal::say;
+use crate::tls::self_signed::kept_certificates;
 
 /// Create a private channel and print its link.
 ///
@@ -25,8 +29,9 @@ use crate::terminal::say;
 #[derive(Parser)]
 #[command(name = "mles secret", verbatim_doc_comment)]
 pub(super) struct Options {
-    /// Address of the server. With --secret-file, a link from mles invite adds its key and name.
-    #[arg(value_name = "URL")]
+    /// Address of the server, or a link from mles invite, which adds the pin of a self-signed
+    /// server. With --secret-file, that link also adds its key and name.
+    #[arg(value_name = "URL", verbatim_doc_comment)]
     url: String,
 
     /// Title of the channel. The title is part of the link, and is never sent to the server.
@@ -53,12 +58,16 @@ pub(super) fn load(args: Arguments) -> Result<SecretCommand, Exit> {
         .take()
         .transpose()
         .map_err(|why| mistake(why.to_owned()))?;
-    // The link of a new channel is meant to be shared, so it inherits nothing from an invitation.
+    // The link of a new channel is meant to be shared, so it inherits only the pin from an invitation.
     if known.secret.is_none() {
+        let pin = link.pin;
         link = Link::default();
+        link.pin = pin;
     }
     let address = page_at(&given.url);
     link.address = address.map_err(|why| mistake(why.replacen("--url: ", "", 1)))?;
+    link.inherit_pin(&known);
+    link.trust().map_err(Exit::mistake)?;
     (link.channel, link.secret) = (None, known.secret);
     link.title = given
         .title
@@ -70,8 +79,9 @@ pub(super) fn load(args: Arguments) -> Result<SecretCommand, Exit> {
 }
 
 /// Only the link goes to stdout.
-pub(super) fn run(args: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let SecretCommand(mut link) = load(args)?;
+    add_own_pin(&mut link, env).inspect(|note| say(note));
     let secret = match link.secret.take().transpose().map_err(str::to_owned)? {
         Some(secret) => secret,
         None => Secret::generate().map_err(|error| error.to_string())?,
@@ -101,6 +111,16 @@ pub(super) fn run(args: Arguments, _: Env<'_>) -> Result<ExitCode, Failure> {
         "The server and its key file know the channel as {channel}"
     ));
     Ok(ExitCode::SUCCESS)
+}
+
+/// Adds the pin if the link leads to this machine's server. Returns a note for the operator.
+fn add_own_pin(link: &mut Link, env: Env<'_>) -> Option<String> {
+    let (settings, _) = settings_for_keys(None, None, env).ok()?;
+    // Without settings or a certificate, this machine may have no server, and needs no key.
+    let has_certificate = |directory: PathBuf| !kept_certificates(&directory).is_empty();
+    let has_server = settings.file.is_some() || data_directory(env).is_some_and(has_certificate);
+    let key = has_server.then(|| ServerKey::at(&link.address, &settings, env))?;
+    key.add_pin(link).note
 }
 
 /// The link or the secret in `--secret-file` or `MLES_SECRET`, if there is one. Errors show nothing of it.

@@ -8,6 +8,7 @@ use mles_common::io::text::{is_blank, unquoted};
 use unicode_normalization::UnicodeNormalization;
 
 use super::invite::{Invitation, invitation_for_operator};
+use super::shared::server_key::ServerKey;
 use super::shared::{arguments, key_file};
 use super::{Arguments, Failure};
 use crate::config::layer::Env;
@@ -88,6 +89,7 @@ pub struct SetupCommand {
     added: Vec<&'static str>,
     /// The operator's line and link.
     invitation: Invitation,
+    server_key: ServerKey,
     /// What the operator should know about this server.
     notes: Vec<String>,
     /// The commands that start the server and invite a friend, with their introductions.
@@ -159,6 +161,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> 
     Ok(SetupCommand {
         notes,
         next_steps: installation.next_steps(&path, &settings, &invitation.link, restart, env),
+        server_key: ServerKey::at(&invitation.link.address, &settings, env),
         after: draft.content()?,
         added: draft.added_keys(),
         before: draft.before,

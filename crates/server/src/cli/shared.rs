@@ -10,4 +10,5 @@ pub(crate) mod hyphens;
 pub(crate) mod key_file;
 pub mod progress;
 pub(crate) mod qr_code;
+pub(crate) mod server_key;
 pub(crate) mod server_location;

@@ -179,7 +179,7 @@ pub(crate) fn home_of(name: &str) -> Option<PathBuf> {
     )
 }
 
-fn service_user() -> Option<String> {
+pub(crate) fn service_user() -> Option<String> {
     Unit::read(Path::new("/"))?.words("User").pop()
 }
 

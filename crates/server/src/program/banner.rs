@@ -3,10 +3,14 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
+use mles_common::client::link::Link;
+use rustls::pki_types::CertificateDer;
+
 use crate::config::Config;
 use crate::history::config::ArchiveSettings;
 use crate::installation::hint;
 use crate::program::startup::LOADED;
+use crate::tls::{Pin, fingerprint};
 
 /// The content of the banner.
 #[derive(Clone, Copy, Debug)]
@@ -15,10 +19,8 @@ pub struct Banner<'a> {
     pub addresses: &'a [SocketAddr],
     /// Names and addresses for other machines, the best one first.
     pub names: &'a [String],
-    /// The fingerprint of a self-signed certificate.
-    pub fingerprint: Option<&'a str>,
-    /// Whether the client programs of whoever reads this find the certificate.
-    pub known_here: bool,
+    /// The certificate, if it is self-signed.
+    pub self_signed: Option<&'a CertificateDer<'a>>,
     /// Whether clients need a key.
     pub key: bool,
     /// The path of the page of channels.
@@ -51,14 +53,16 @@ impl Banner<'_> {
         for other in &hosts[1..] {
             text += &format!("             https://{other}{page}\n");
         }
-        if self.fingerprint.is_some() {
+        if self.self_signed.is_some() {
             text += "             Your browser will warn once (\"not private\"), because the certificate is self-signed: choose Advanced, then Proceed.\n";
         }
-        // An address for other machines needs a command for them.
-        let is_known = self.known_here && (self.names.is_empty() || self.is_for_this_machine());
-        let trust = match self.fingerprint.filter(|_| !is_known) {
-            Some(fingerprint) => format!(" --fingerprint {fingerprint}"),
-            None => String::new(),
+
+        let pin = self.self_signed.and_then(Pin::of);
+        let link = |channel: Option<&str>| {
+            let mut link = Link::parse(&format!("https://{host}{page}"));
+            link.channel = channel.map(str::to_owned);
+            link.pin = pin.map(Ok);
+            link.reveal()
         };
         let mles = program(started_as);
         if access == Access::Invited {
@@ -70,19 +74,19 @@ impl Banner<'_> {
             let url = if has_file {
                 String::new()
             } else {
-                format!(
-                    " --url {}",
-                    shell_word(public.unwrap_or_else(|| host.clone()))
-                )
+                let own = || pin.map_or_else(|| host.clone(), |_| link(None));
+                format!(" --url {}", shell_word(public.unwrap_or_else(own)))
             };
             let invite = hint::command(&format!("invite bob --channel family{url}"));
             text += &format!("Invitations  {invite}\n");
-            text += &format!("Terminal     {mles} talk 'INVITATION_LINK'{trust}\n");
+            text += &format!("Terminal     {mles} talk 'INVITATION_LINK'\n");
         } else {
-            text += &format!("Terminal     {mles} talk wss://{host} --channel lobby{trust}\n");
+            text += &format!("Terminal     {mles} talk '{}'\n", link(Some("lobby")));
         }
-        if let Some(fingerprint) = self.fingerprint {
-            text += &format!("Fingerprint  SHA-256 {fingerprint}\n");
+
+        if let Some((certificate, pin)) = self.self_signed.zip(pin) {
+            text += &format!("Pin          {pin}\n");
+            text += &format!("Fingerprint  SHA-256 {}\n", fingerprint(certificate));
         }
         if self.key {
             text += "Key          The chat page asks for the key. In a terminal, set MLES_KEY or give --key-file.\n";
@@ -92,10 +96,6 @@ impl Banner<'_> {
         text += &format!("History      {history}\n");
         let all: Vec<_> = self.addresses.iter().map(ToString::to_string).collect();
         text + &format!("mles listens on https://{host}/ ({})\n", all.join(", "))
-    }
-
-    fn is_for_this_machine(&self) -> bool {
-        self.addresses.iter().all(is_here)
     }
 }
 
@@ -190,36 +190,12 @@ mod tests {
     }
 
     #[test]
-    fn banner_command_has_a_fingerprint_if_needed() {
-        for (address, names, known_here, expected) in [
-            ("127.0.0.1:8077", &[][..], true, false),
-            ("127.0.0.1:8077", &[], false, true),
-            // For other machines.
-            ("0.0.0.0:8077", &["192.168.1.20".to_owned()], true, true),
-        ] {
-            let banner = Banner {
-                page: "/",
-                addresses: &[address.parse().unwrap()],
-                names,
-                fingerprint: Some("3E:73"),
-                known_here,
-                key: false,
-            };
-            let text = banner.text(None, Access::Other, "off");
-            assert!(text.contains("SHA-256 3E:73\n"), "{text}");
-            let given = text.contains("--channel lobby --fingerprint 3E:73\n");
-            assert_eq!(given, expected, "{text}");
-        }
-    }
-
-    #[test]
     fn only_a_server_without_keys_says_that_it_is_open() {
         let banner = Banner {
             page: "/",
             addresses: &["127.0.0.1:8077".parse().unwrap()],
             names: &[],
-            fingerprint: None,
-            known_here: true,
+            self_signed: None,
             key: false,
         };
         for (access, is_open) in [

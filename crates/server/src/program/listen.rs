@@ -294,7 +294,7 @@ fn sockets(plan: &Listen, open: fn(SocketAddr, bool) -> io::Result<Socket>) -> M
 }
 
 /// A bound socket.
-fn socket(address: SocketAddr, only_v6: bool) -> io::Result<Socket> {
+pub(crate) fn socket(address: SocketAddr, only_v6: bool) -> io::Result<Socket> {
     let domain = Domain::for_address(address);
     let socket = Socket::new(domain, Type::STREAM, Some(Protocol::TCP))?;
     if address.is_ipv6() {

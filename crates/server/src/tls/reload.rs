@@ -9,10 +9,10 @@ use std::time::{Duration, SystemTime};
 
 use mles_common::io::thread::lock;
 use mles_common::tls::fingerprint;
-use rustls::pki_types::ServerName;
+use rustls::pki_types::{CertificateDer, ServerName};
 
 use crate::tls::self_signed::{
-    DAY, NONE_BEFORE, Origin, exposure_warning, is_current, kept_certificates, local_certificate,
+    DAY, NONE_BEFORE, Origin, exposure_warning, is_current, local_certificate, renewed_certificate,
 };
 use crate::tls::server::since_1970;
 use crate::tls::{CertificateResolver, Identity};
@@ -124,20 +124,11 @@ impl Certificates {
         exact.cloned().collect()
     }
 
-    /// The fingerprint of the default certificate if it is self-signed.
-    pub fn self_signed_fingerprint(&self) -> Option<String> {
+    /// The default certificate if it is self-signed.
+    pub fn self_signed(&self) -> Option<CertificateDer<'static>> {
         let all = self.shown.all();
         let first = all.first().filter(|identity| identity.is_self_signed)?;
-        Some(fingerprint(first.certificate()))
-    }
-
-    /// Whether this user's client programs find the certificate in the data directory.
-    pub fn is_known_here(&self) -> bool {
-        let Source::Local(local) = &self.source else {
-            return false;
-        };
-        let kept = local.directory.as_deref().map(kept_certificates);
-        kept.is_some_and(|kept| kept.contains(local.identity.certificate()))
+        Some(first.certificate().clone())
     }
 
     /// Reloads changed files. A pair with an error is reported once, and its old certificate stays in use. With
@@ -212,7 +203,8 @@ impl Local {
             return false;
         }
         let (directory, host) = (self.directory.as_deref(), self.host.as_deref());
-        let (identity, origin) = match local_certificate(directory, now, host, &self.others) {
+        let renewed = renewed_certificate(directory, now, host, &self.others, Some(&self.identity));
+        let (identity, origin) = match renewed {
             Ok(found) => found,
             Err(line) => {
                 let until = date(self.identity.ends());
@@ -242,11 +234,19 @@ impl Local {
 fn log_line(origin: Origin) -> LogLine {
     match origin {
         Origin::Kept(path) => LogLine::Debug(format!("certificate from {}", path.display())),
-        Origin::Made { path, why } if why != NONE_BEFORE => LogLine::Warning(format!(
-            "made a certificate ({why}), kept in {}; browsers will warn again, and the fingerprint has changed",
-            path.display()
+        Origin::Made {
+            path,
+            why,
+            has_new_key,
+        } if why != NONE_BEFORE => LogLine::Warning(format!(
+            "made a certificate ({why}), kept in {}; browsers will warn again, and the fingerprint has changed; {}",
+            path.display(),
+            match has_new_key {
+                true => "the key is new, so programs need new links from mles invite --show",
+                false => "the key and its pin stay the same",
+            }
         )),
-        Origin::Made { path, why } => LogLine::Info(format!(
+        Origin::Made { path, why, .. } => LogLine::Info(format!(
             "made a certificate ({why}), kept in {}",
             path.display()
         )),

@@ -1,23 +1,26 @@
 //! The server's own certificate, for use on this machine and in a local network. It is kept in the user's data
-//! directory, so that its fingerprint stays the same.
+//! directory. Each new certificate has the key of the previous one, so that the pin in links stays the same.
 //!
 //! One file holds the certificate and the key, and is replaced atomically: two servers that start at once never mix
 //! pairs.
 
-use std::fs::File;
+use std::fs::{DirBuilder, File};
 use std::io::{self, ErrorKind, Read};
 use std::net::IpAddr;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use mles_common::io::address::ascii_name;
 use mles_common::io::file::replace;
+use mles_common::io::random;
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
+use rustix::fs::{FlockOperation, flock};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName};
 
 pub use crate::installation::data_directory;
+use crate::tls::Pin;
 use crate::tls::server::{Identity, since_1970};
 
 /// Where the certificate comes from.
@@ -31,6 +34,8 @@ pub enum Origin {
         path: PathBuf,
         /// The reason, as a clause: `there was none`, `the old one expires within 30 days`, …
         why: String,
+        /// Whether there was no key to keep.
+        has_new_key: bool,
     },
     /// Created but not saved; the reason as a clause.
     InMemory(String),
@@ -50,32 +55,30 @@ pub fn local_certificate(
     host: Option<&str>,
     others: &[ServerName<'static>],
 ) -> Result<(Identity, Origin), String> {
-    let with_others = |mut names: Vec<_>| {
-        for other in others {
-            if !names.contains(other) {
-                names.push(other.clone());
-            }
-        }
-        names
-    };
-    let own = names(None);
-    let required = with_others(own.clone());
-    let names = with_others(names(host));
+    renewed_certificate(directory, now, host, others, None)
+}
+
+/// The same for a server that shows `current`, whose key is used if the files contain none.
+pub(super) fn renewed_certificate(
+    directory: Option<&Path>,
+    now: SystemTime,
+    host: Option<&str>,
+    others: &[ServerName<'static>],
+    current: Option<&Identity>,
+) -> Result<(Identity, Origin), String> {
+    let required = required_names(others);
+    let names = with_others(names(host), others);
+    let current_key = current.and_then(|current| reusable(&current.private_key));
     let Some(directory) = directory else {
-        let (identity, _) = make(&names, now)?;
+        let (identity, _) = make(&names, now, current_key)?;
         let why = "neither XDG_DATA_HOME nor HOME is set".to_owned();
         return Ok((identity, Origin::InMemory(why)));
     };
-    let path = directory.join(FILE);
-    // Another server of this user may use the file, without these names.
-    let covers = |file, names| load(&directory.join(file), names, now).is_ok();
-    let is_named = required != own
-        && !covers(FILE, &required)
-        && (covers(FILE, &own) || covers(NAMED, &required));
-    let (path, before) = match is_named {
-        true => (directory.join(NAMED), directory.join(NAMED_BEFORE)),
-        false => (path, directory.join(FILE_BEFORE)),
-    };
+
+    let _lock = lock(directory);
+    let files = Files::choose(directory, &required, now);
+    let key = files.key().or(current_key);
+    let Files { path, before, .. } = files;
     // Clients may have accepted the certificate in an unreadable file, so the file stays.
     if let Err(error) = File::open(&path).and_then(read)
         && !matches!(
@@ -87,7 +90,7 @@ pub fn local_certificate(
             "can't read '{}': {error}; let the server's user read it, and restart the server",
             path.display()
         );
-        return Ok((make(&names, now)?.0, Origin::InMemory(why)));
+        return Ok((make(&names, now, key)?.0, Origin::InMemory(why)));
     }
     let why = match load(&path, &required, now) {
         Err(why) => why,
@@ -113,14 +116,76 @@ pub fn local_certificate(
             why.to_owned()
         }
     };
-    let (identity, pem) = make(&names, now)?;
+
+    let has_new_key = key.is_none();
+    let (identity, pem) = make(&names, now, key)?;
     let origin = match replace(&path, &pem) {
-        Ok(()) => Origin::Made { path, why },
+        Ok(()) => Origin::Made {
+            path,
+            why,
+            has_new_key,
+        },
         Err(error) => {
             Origin::InMemory(format!("it can't be kept in '{}': {error}", path.display()))
         }
     };
     Ok((identity, origin))
+}
+
+/// The files of one server.
+struct Files {
+    path: PathBuf,
+    /// The previous certificate.
+    before: PathBuf,
+    /// The certificate for other names.
+    sibling: PathBuf,
+}
+
+impl Files {
+    fn choose(directory: &Path, required: &[ServerName<'static>], now: SystemTime) -> Self {
+        // Another server of this user may use the file, without these names.
+        let own = names(None);
+        let covers = |file, names| load(&directory.join(file), names, now).is_ok();
+        let is_named = required != own
+            && !covers(FILE, required)
+            && (covers(FILE, &own) || covers(NAMED, required));
+
+        let names = match is_named {
+            true => [NAMED, NAMED_BEFORE, FILE],
+            false => [FILE, FILE_BEFORE, NAMED],
+        };
+        let [path, before, sibling] = names.map(|name| directory.join(name));
+        Self {
+            path,
+            before,
+            sibling,
+        }
+    }
+
+    /// The key for a new certificate. A server whose names have changed finds its key in the sibling.
+    fn key(&self) -> Option<KeyPair> {
+        [&self.path, &self.sibling].into_iter().find_map(|path| {
+            let pem = File::open(path).and_then(read).ok()?;
+            reusable(&PrivateKeyDer::from_pem_slice(&pem).ok()?)
+        })
+    }
+}
+
+/// Somebody may have put another key into the file. Browsers do not support Ed25519.
+fn reusable(key: &PrivateKeyDer<'_>) -> Option<KeyPair> {
+    let key = KeyPair::try_from(key).ok()?;
+    (key.algorithm() != &rcgen::PKCS_ED25519).then_some(key)
+}
+
+/// Otherwise two programs could each create a key, and one of them would print a wrong pin.
+fn lock(directory: &Path) -> io::Result<File> {
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(directory)?;
+    let lock = File::open(directory)?;
+    flock(&lock, FlockOperation::LockExclusive)?;
+    Ok(lock)
 }
 
 /// The certificates in `directory`. Only who can read the private keys can read them.
@@ -132,14 +197,44 @@ pub fn kept_certificates(directory: &Path) -> Vec<CertificateDer<'static>> {
     [FILE, NAMED].into_iter().filter_map(certificate).collect()
 }
 
-/// The certificate that [`local_certificate`] has chosen for these names, if the server has run.
-pub(crate) fn certificate_in_use(
+/// The pin of the key that [`local_certificate`] uses for these names. `None` if there is no key yet.
+pub(crate) fn kept_pin(
     directory: &Path,
     others: &[ServerName<'static>],
-) -> Option<CertificateDer<'static>> {
-    let covering = |file| load(&directory.join(file), others, SystemTime::now()).ok();
+) -> Result<Option<Pin>, String> {
+    let (required, now) = (required_names(others), SystemTime::now());
+    let files = Files::choose(directory, &required, now);
+    let path = files.path.display();
+    let (identity, _) = match (load(&files.path, &required, now), files.key()) {
+        (Ok(kept), _) => kept,
+        (Err(_), key @ Some(_)) => make(&required, now, key)?,
+        (Err(_), None) => {
+            return match File::open(&files.path) {
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+                Err(error) => Err(format!(
+                    "can't read '{path}': {error}; run this command as the server's user"
+                )),
+                Ok(_) => Err(format!(
+                    "'{path}' is damaged: restore it, or restart the server to create a new key"
+                )),
+            };
+        }
+    };
+    Ok(Pin::of(identity.certificate()))
+}
+
+/// The pin of a kept certificate that is valid for this name.
+pub(crate) fn pin_for_name(directory: &Path, name: &ServerName<'static>) -> Option<Pin> {
+    let covering = |file| {
+        load(
+            &directory.join(file),
+            std::slice::from_ref(name),
+            SystemTime::now(),
+        )
+        .ok()
+    };
     let (identity, _) = covering(FILE).or_else(|| covering(NAMED))?;
-    Some(identity.certificate().clone())
+    Pin::of(identity.certificate())
 }
 
 /// A warning if other users can read the private key. Only the operator knows whether they are trusted.
@@ -148,7 +243,7 @@ pub(super) fn exposure_warning(origin: &Origin) -> Option<String> {
         return None;
     };
     (path.metadata().ok()?.permissions().mode() & 0o077 != 0).then(|| {
-        format!("other users have access to the private key in '{}': restrict it with chmod 600, or delete it to get a new certificate at the next start", path.display())
+        format!("other users have access to the private key in '{}': restrict it with chmod 600, and replace the key if they may have copied it", path.display())
     })
 }
 
@@ -176,6 +271,23 @@ fn names(host: Option<&str>) -> Vec<ServerName<'static>> {
     names
 }
 
+/// The names without which a kept certificate is replaced.
+pub(crate) fn required_names(others: &[ServerName<'static>]) -> Vec<ServerName<'static>> {
+    with_others(names(None), others)
+}
+
+fn with_others(
+    mut names: Vec<ServerName<'static>>,
+    others: &[ServerName<'static>],
+) -> Vec<ServerName<'static>> {
+    for other in others {
+        if !names.contains(other) {
+            names.push(other.clone());
+        }
+    }
+    names
+}
+
 /// Parses a host name or an IP address for a certificate.
 pub(crate) fn name(text: &str) -> Option<ServerName<'static>> {
     let bare = text
@@ -191,7 +303,11 @@ pub(crate) fn name(text: &str) -> Option<ServerName<'static>> {
 /// A certificate, and the content of its file.
 type WithPem = (Identity, Vec<u8>);
 
-fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, String> {
+fn make(
+    names: &[ServerName<'static>],
+    now: SystemTime,
+    key: Option<KeyPair>,
+) -> Result<WithPem, String> {
     let fail = |error: &dyn std::fmt::Display| {
         format!("can't make a certificate for this machine: {error}")
     };
@@ -207,8 +323,13 @@ fn make(names: &[ServerName<'static>], now: SystemTime) -> Result<WithPem, Strin
     let epoch = rcgen::date_time_ymd(1970, 1, 1);
     params.not_before = epoch + since_1970(now).saturating_sub(BACKDATED);
     params.not_after = epoch + since_1970(now) + VALID;
+    // The default is derived from the key, and Firefox refuses a serial number that it has seen in another certificate.
+    let serial = random::nonce().map_err(|e| fail(&e))?;
+    params.serial_number = Some(serial.to_be_bytes().to_vec().into());
 
-    let key = KeyPair::generate().map_err(|e| fail(&e))?;
+    let key = key
+        .map_or_else(KeyPair::generate, Ok)
+        .map_err(|e| fail(&e))?;
     let certificate = params.self_signed(&key).map_err(|e| fail(&e))?;
     let private_key = PrivateKeyDer::try_from(key.serialize_der()).map_err(|e| fail(&e))?;
     let identity = Identity::new(vec![certificate.der().clone()], private_key, now)

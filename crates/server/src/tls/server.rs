@@ -31,6 +31,8 @@ pub(crate) use key_groups::note_preference;
 #[derive(Clone)]
 pub struct Identity {
     certified: Arc<CertifiedKey>,
+    /// For the renewal of a self-signed certificate.
+    pub(super) private_key: Arc<PrivateKeyDer<'static>>,
     validity: Range<SystemTime>,
     /// The host names that the certificate is valid for.
     pub(crate) host_names: Vec<String>,
@@ -49,7 +51,7 @@ impl Identity {
         key: PrivateKeyDer<'static>,
         now: SystemTime,
     ) -> Result<Identity, IdentityError> {
-        let certified = match CertifiedKey::from_der(chain, key, &provider()) {
+        let certified = match CertifiedKey::from_der(chain, key.clone_key(), &provider()) {
             Ok(certified) => certified,
             Err(Error::NoCertificatesPresented) => return Err(IdentityError::NoCertificate),
             Err(Error::InvalidCertificate(_)) => return Err(IdentityError::BadCertificate),
@@ -72,6 +74,7 @@ impl Identity {
             is_self_signed: !own.is_ca() && own.verify_signature(None).is_ok(),
             warnings,
             certified: Arc::new(certified),
+            private_key: Arc::new(key),
         })
     }
 

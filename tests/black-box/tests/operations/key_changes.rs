@@ -296,8 +296,9 @@ fn an_invitation_suits_the_encoding_and_the_short_keys_of_its_file(binary: &Bina
     );
     for before in [text.clone().into_bytes(), utf16] {
         fs::write(&keys, &before).unwrap();
+        let options = format!("--keys {keys} --url example.org");
         let [added, shown] = ["-c a", "--show"]
-            .map(|rest| start(binary, &format!("invite bob {rest} --keys {keys}")).wait());
+            .map(|rest| start(binary, &format!("invite bob {rest} {options}")).wait());
         added.assert_code(0);
         assert_eq!(added.stdout, shown.stdout);
         assert!(

@@ -10,7 +10,6 @@ use mles_common::client::link::Link;
 use mles_sansio::access::{Channels, Rule};
 
 use super::replace::for_link;
-use super::trust::TrustOptions;
 use super::{Invitation, InviteCommand, is_omitted_from_links};
 use crate::cli::shared::{key_file, qr_code};
 use crate::installation::hint;
@@ -57,9 +56,9 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     )];
     lines.extend(command.reach);
     lines.extend(offer);
-    lines.extend(commands(link, &line.0, &command.trust));
+    lines.extend(commands(link, &line.0));
     lines.extend(notes(&invitation, &list, before.is_empty(), is_private));
-    lines.extend(command.warning);
+    lines.extend(command.link_notes);
     // The first key has its own note, about a restart.
     lines.extend(refusal.filter(|_| !before.is_empty()));
     let number = list.lines.last().map_or(0, |(number, _)| *number);
@@ -127,9 +126,9 @@ pub(super) fn show(command: &InviteCommand) -> Result<ExitCode, String> {
         print_link(&link)?;
         let notes = Vec::from_iter(
             (lines.into_iter().map(|rule| Line(rule).explain(now)))
-                .chain(commands(&link, &rule, &command.trust))
+                .chain(commands(&link, &rule))
                 .chain(private_note(&rule))
-                .chain(command.warning.clone()),
+                .chain(command.link_notes.clone()),
         );
         show_notes(invitation, &rule, &notes, None);
     }
@@ -149,30 +148,28 @@ pub(super) fn private_note(rule: &Rule) -> Option<String> {
 }
 
 /// The commands that use a link. They work on any machine.
-fn commands(link: &Link, rule: &Rule, trust: &TrustOptions) -> Vec<String> {
+fn commands(link: &Link, rule: &Rule) -> Vec<String> {
     let channel = if link.channel.is_some() {
         ""
     } else {
         " --channel NAME"
     };
-    let TrustOptions { mles, curl, note } = trust;
     if rule.rights.may_read() {
         return vec![format!(
-            "Anyone with the link can join, in a browser or with: mles talk 'LINK'{channel}{mles}"
+            "Anyone with the link can join, in a browser or with: mles talk 'LINK'{channel}"
         )];
     }
 
-    let commands = [
-        format!("To send: mles pub 'LINK'{channel}{mles} MESSAGE"),
+    // With -k, curl still checks the pin. With -f alone, it would accept a message that is not stored (202).
+    let pin = link.pin.and_then(Result::ok);
+    let trust = pin.map_or_else(String::new, |pin| format!(" -k --pinnedpubkey {pin}"));
+    let url = shell_word(link.reveal_for_curl());
+    vec![
+        format!("To send: mles pub 'LINK'{channel} MESSAGE"),
         format!(
-            "Or: curl -f{curl} -d MESSAGE {}",
-            shell_word(link.reveal_for_curl())
+            "Or: curl -fsS{trust} -o /dev/null -w '%{{http_code}}' -d MESSAGE {url} | grep -qx 200"
         ),
-    ];
-    commands
-        .into_iter()
-        .chain(note.map(str::to_owned))
-        .collect()
+    ]
 }
 
 /// What the host has to know. `list` includes the new line.

@@ -16,7 +16,7 @@ use crate::terminal::say;
 pub(super) fn run(
     invitation: &Invitation,
     keys: &KeysToReplace,
-    warning: Option<String>,
+    link_notes: Vec<String>,
 ) -> Result<ExitCode, String> {
     let Rule { who, end, .. } = &invitation.line.0;
     let path = invitation.file.path.display();
@@ -79,7 +79,7 @@ pub(super) fn run(
             "warning: {error}; the new link works only after you fix the file"
         ));
     }
-    notes.extend(warning);
+    notes.extend(link_notes);
     let again = hint::show_links(who);
     if let [lines] = &replacement.keys[..] {
         show_notes(invitation, &for_link(lines), &notes, Some(&again));

@@ -83,13 +83,17 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
     let names_problems = command.added.contains(&"problem-channel");
     let (rule, after) = operator_key(invitation, &valid, &before, names_problems)?;
     let is_new_key = valid.iter().all(|other| other.key != rule.key);
-    let link = invitation.link_for(&rule);
+    let mut link = invitation.link_for(&rule);
     // After a crash between the two writes, a second run finds the key, and completes the configuration.
     keys.write(&after)?;
+    let pinned = command.server_key.add_pin(&mut link);
     let done = config
         .write(&command.after)
         .and_then(|()| print_link(&link).map_err(|error| format!("{error}; nothing was changed")));
     if let Err(error) = done {
+        if let Some(file) = pinned.created {
+            let _ = fs::remove_file(file); // No link contains its pin.
+        }
         return Err(
             match config
                 .write(&command.before)
@@ -136,6 +140,7 @@ fn write_files(command: &SetupCommand) -> Result<(), String> {
             Line(open).explain(0)
         ));
     }
+    notes.extend(pinned.note);
     notes.extend_from_slice(&command.notes);
     notes.push(String::new());
     notes.extend_from_slice(&command.next_steps);

@@ -340,11 +340,15 @@ fn renews_the_self_signed_certificate() {
         log_lines(lines, dir.path()),
         ["info made a certificate (there was none), kept in local.pem"]
     );
-    let first = certificates.self_signed_fingerprint().unwrap();
+    let first = certificates.self_signed().unwrap();
+    let (pin, first) = (crate::tls::Pin::of(&first), fingerprint(&first));
     let mut look = |day, requested| {
         let said = certificates.check(start() + DAY * day, requested);
         let shown = fingerprint(certificates.shown().all()[0].certificate());
-        assert_eq!(certificates.self_signed_fingerprint().unwrap(), shown);
+        assert_eq!(
+            crate::tls::Pin::of(&certificates.self_signed().unwrap()),
+            pin
+        );
         (log_lines(said, dir.path()), shown)
     };
     assert_eq!(look(335, false), (vec![], first.clone()));
@@ -359,7 +363,7 @@ fn renews_the_self_signed_certificate() {
     assert_eq!(
         said,
         [
-            "warn made a certificate (the one before ends within 30 days), kept in local.pem; browsers will warn again, and the fingerprint has changed"
+            "warn made a certificate (the one before ends within 30 days), kept in local.pem; browsers will warn again, and the fingerprint has changed; the key and its pin stay the same"
                 .to_owned(),
             format!("info new connections get this certificate: SHA-256 {second}"),
         ]

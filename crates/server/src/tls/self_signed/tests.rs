@@ -34,6 +34,7 @@ fn made(path: &Path, why: &str) -> Origin {
     Origin::Made {
         path: path.to_owned(),
         why: why.to_owned(),
+        has_new_key: why == NONE_BEFORE,
     }
 }
 
@@ -67,6 +68,61 @@ fn kept_and_renewed_in_time() {
     let mut names: Vec<_> = names.map(|file| file.unwrap().file_name()).collect();
     names.sort();
     assert_eq!(names, ["local-before.pem", "local.pem"]);
+}
+
+#[test]
+fn every_new_certificate_keeps_the_key() {
+    let dir = TestDir::new();
+    dir.file("local.pem", include_str!("kept-0.1.0.pem"));
+    let first = Pin::of(&kept_certificates(dir.path())[0]);
+    let mut serials = Vec::new();
+    for (day, other) in [
+        (360, "localhost"),
+        (900, "localhost"),
+        (900, "a.lan"),
+        (900, "b.lan"),
+        (1300, "b.lan"),
+    ] {
+        let others = [name(other).unwrap()];
+        assert_eq!(kept_pin(dir.path(), &others), Ok(first));
+        let (identity, _) =
+            local_certificate(Some(dir.path()), start() + DAY * day, None, &others).unwrap();
+        assert_eq!(Pin::of(identity.certificate()), first, "{day} {other}");
+
+        let (_, parsed) = x509_parser::parse_x509_certificate(identity.certificate()).unwrap();
+        assert!(
+            !serials.contains(&parsed.raw_serial().to_vec()),
+            "{day} {other}"
+        );
+        serials.push(parsed.raw_serial().to_vec());
+    }
+}
+
+/// Earlier versions created a key for each file.
+#[test]
+fn each_file_keeps_its_own_key() {
+    let (dir, other) = (TestDir::new(), TestDir::new());
+    get(dir.path(), 0, "host");
+    get_named(other.path(), 0, "a.lan");
+    fs::copy(other.path().join(FILE), dir.path().join(NAMED)).unwrap();
+    let pins = || Vec::from_iter(kept_certificates(dir.path()).iter().map(Pin::of));
+    let before = pins();
+
+    get_named(dir.path(), 400, "b.lan");
+    get(dir.path(), 400, "host");
+    assert_ne!(before[0], before[1]);
+    assert_eq!(pins(), before);
+}
+
+#[test]
+fn a_running_server_keeps_its_key_without_a_file() {
+    let (first, _) = local_certificate(None, start(), None, &[]).unwrap();
+    let dir = TestDir::new();
+    for directory in [None, Some(dir.path())] {
+        let (second, _) =
+            renewed_certificate(directory, start() + DAY * 340, None, &[], Some(&first)).unwrap();
+        assert_eq!(Pin::of(second.certificate()), Pin::of(first.certificate()));
+    }
 }
 
 /// The clock of a small computer may be years slow until it has asked the network. The certificate and its fingerprint
@@ -244,17 +300,15 @@ fn in_memory_where_it_cannot_be_kept() {
 }
 
 #[test]
-fn servers_that_start_at_once_never_mix_pairs() {
+fn servers_that_start_at_once_share_one_certificate() {
     let dir = TestDir::new();
-    std::thread::scope(|scope| {
-        for _ in 0..8 {
-            scope.spawn(|| get(dir.path(), 0, "host"));
-        }
+    let shown = std::thread::scope(|scope| {
+        let servers = [(); 8].map(|()| scope.spawn(|| get(dir.path(), 0, "host").0));
+        servers.map(|server| server.join().unwrap())
     });
-    assert_eq!(
-        get(dir.path(), 0, "host").1,
-        Origin::Kept(dir.path().join("local.pem"))
-    );
+    let (kept, origin) = get(dir.path(), 0, "host");
+    assert_eq!(origin, Origin::Kept(dir.path().join("local.pem")));
+    assert!(shown.iter().all(|shown| *shown == kept));
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
 }
 

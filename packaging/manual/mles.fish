@@ -87,7 +87,7 @@ complete -c mles -n "__fish_mles_needs_command" -l peers-url-interval -d 'Time b
 complete -c mles -n "__fish_mles_needs_command" -l peer-key-file -d 'File whose first line is the peer key' -r
 complete -c mles -n "__fish_mles_needs_command" -l open-peering -d 'Accept peers without a key' -r
 complete -c mles -n "__fish_mles_needs_command" -l peer-ca -d 'PEM file with the certificates of peers, or of the CAs that signed them' -r
-complete -c mles -n "__fish_mles_needs_command" -l peer-fingerprint -d 'SHA-256 fingerprint of a peer\'s certificate, as the peer prints it' -r
+complete -c mles -n "__fish_mles_needs_command" -l peer-fingerprint -d 'Pin that a peer prints, or SHA-256 fingerprint of its certificate' -r
 complete -c mles -n "__fish_mles_needs_command" -l bridge -d 'Mles server without peering support to share channels with' -r
 complete -c mles -n "__fish_mles_needs_command" -l push-service -d 'Additional push service that devices may use for notifications' -r
 complete -c mles -n "__fish_mles_needs_command" -l ntfy -d 'Serve the HTTP API of ntfy at the root of this server' -r
@@ -188,7 +188,7 @@ complete -c mles -n "__fish_mles_using_subcommand talk" -s c -l channel -d 'Chan
 complete -c mles -n "__fish_mles_using_subcommand talk" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
-complete -c mles -n "__fish_mles_using_subcommand talk" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
+complete -c mles -n "__fish_mles_using_subcommand talk" -l fingerprint -d 'Pin that the server prints, or SHA-256 fingerprint of its certificate' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -s u -l name -d 'Your name. By default, the key\'s name or your login name, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand talk" -l insecure -d 'Accept any certificate. Anyone on the network path can then read and change messages'
 complete -c mles -n "__fish_mles_using_subcommand talk" -l retry -d 'Keep trying if the first connection attempt fails'
@@ -198,7 +198,7 @@ complete -c mles -n "__fish_mles_using_subcommand pub" -s c -l channel -d 'Chann
 complete -c mles -n "__fish_mles_using_subcommand pub" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
-complete -c mles -n "__fish_mles_using_subcommand pub" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
+complete -c mles -n "__fish_mles_using_subcommand pub" -l fingerprint -d 'Pin that the server prints, or SHA-256 fingerprint of its certificate' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s u -l name -d 'Sender\'s name. By default, the key\'s name or USER@HOST, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s m -l message -d 'Send this message, which may begin with a hyphen' -r
 complete -c mles -n "__fish_mles_using_subcommand pub" -s f -l file -d 'Send a file as one message. UTF-8 text is sent as text. Members receive any other content as an image or a named file.' -r
@@ -219,7 +219,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -s c -l channel -d 'Chann
 complete -c mles -n "__fish_mles_using_subcommand sub" -l key-file -d 'File whose first line is your key. You can set MLES_KEY to the key instead, but not both' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l secret-file -d 'File that contains the link or the secret of a private channel. Replaces --channel. You can set MLES_SECRET to the link or secret instead, but not both.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l ca -d 'PEM file with the server\'s certificate, or the certificate of the CA that signed it' -r
-complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'SHA-256 fingerprint of the server\'s certificate, as the server prints it' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'Pin that the server prints, or SHA-256 fingerprint of its certificate' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Your name. By default, the key\'s name or USER@HOST, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l feed -d 'Read several channels over one connection, in place of --channel.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r

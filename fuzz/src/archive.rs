@@ -7,17 +7,13 @@ use mles_sansio::header::announces;
 use mles_sansio::history::{
     self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, TrustedTime,
 };
-use mles_sansio::{EntryId, Input, Name, Output, Record, silence};
+use mles_sansio::{Input, Name, Output, Record, silence};
 
 #[derive(Default)]
 pub(crate) struct Archive {
-    /// The first inputs after a restart. Without any, the runtime has no archive.
-    pub(crate) features: Vec<Input>,
+    pub(crate) is_enabled: bool,
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) stores_stamps: bool,
-    /// The stamps that differ from the times of their entries.
-    stamps: BTreeMap<(Name, EntryId), u64>,
-    next_stamp: Option<u64>,
     channels: BTreeMap<Name, MemoryRows>,
     trusted: Option<TrustedTime>,
     watches: BTreeMap<Name, silence::Watch>,
@@ -25,10 +21,6 @@ pub(crate) struct Archive {
 }
 
 impl Archive {
-    pub(crate) fn is_enabled(&self) -> bool {
-        !self.features.is_empty()
-    }
-
     pub(crate) fn messages(&self) -> impl Iterator<Item = (&Name, &Record)> {
         self.channels
             .iter()
@@ -41,21 +33,17 @@ impl Archive {
 
     pub(crate) fn execute(&mut self, output: &Output, unix: u64) {
         use history::Output::{Commit, Copy, Deleted, Fetch};
-        if let Output::Store {
-            channel, record, ..
-        } = output
-            && let Some(stamp) = self.next_stamp.take()
-        {
-            self.stamps.insert((channel.clone(), record.id()), stamp);
-        }
         match output {
-            Output::History(history::Output::Stamp(stamp)) => self.next_stamp = Some(*stamp),
             Output::Store {
                 channel, record, ..
             } if !announces(&record.frame, &record.uid, channel) => {
                 let messages = &mut self.rows(channel).messages;
                 if messages.iter().all(|stored| stored.id() != record.id()) {
-                    messages.push(record.clone());
+                    // These rows have no index by stamp.
+                    messages.push(Record {
+                        stamp: 0,
+                        ..record.clone()
+                    });
                 }
             }
             Output::History(Deleted(deletion)) => {
@@ -94,11 +82,11 @@ impl Archive {
         stamps: Option<String>,
     ) -> Vec<Input> {
         use history::Input::{RestoreDeletion, RestoreLoss, RestoreSender, RestoreTime};
-        if !self.is_enabled() {
+        if !self.is_enabled {
             return others;
         }
         self.unanswered.clear();
-        let mut inputs = self.features.clone();
+        let mut inputs = vec![history::Input::Describe(Box::default()).into()];
         inputs.extend(
             self.watches
                 .values()
@@ -109,14 +97,12 @@ impl Archive {
                 .iter()
                 .map(|deletion| RestoreDeletion(deletion.clone()).into()),
         );
-        for input in others {
-            if let Input::Restore { channel, record } = &input
-                && let Some(stamp) = self.stamps.get(&(channel.clone(), record.id()))
-            {
-                inputs.push(history::Input::Stamp(*stamp).into());
-            }
-            inputs.push(input);
-        }
+        let stamp = |input: &Input| match input {
+            Input::Restore { record, .. } => record.stamp,
+            _ => 0,
+        };
+        let highest = others.iter().map(stamp).max().unwrap_or(0);
+        inputs.extend(others);
         inputs.extend(losses.into_iter().map(|loss| RestoreLoss(loss).into()));
         inputs.extend(self.messages().filter_map(|(channel, record)| {
             Some(RestoreSender(channel.clone(), record.sent?).into())
@@ -136,7 +122,7 @@ impl Archive {
         if self.stores_stamps {
             let mut stored = history::StoredStamps::default();
             stored.state = stamps.unwrap_or_default();
-            stored.highest = self.stamps.values().copied().fold(newest, u64::max);
+            stored.highest = highest.max(newest);
             inputs.push(history::Input::RestoreStamps(stored.into()).into());
         }
         inputs

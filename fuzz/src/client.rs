@@ -1,12 +1,12 @@
 //! What a client reads from its server, and from other members.
 
-use mles_common::client::chat;
-use mles_common::client::private::Member;
-use mles_common::client::secret::Secret;
+use mles_common::chat;
+use mles_common::private::Member;
+use mles_common::secret::Secret;
 use mles_sansio::alert::{Alert, Reaction, mentioned_words};
 use mles_sansio::client::{
-    Age, Client, ClientConfig, ClientEvent, ClientInput, ClientOptions, ClientOutput, Delivery,
-    HistoryOptions, Position, ServerFeatures,
+    Age, Client, ClientConfig, ClientInput, ClientOutput, Delivery, HistoryOptions, Position,
+    ServerFeatures,
 };
 use mles_sansio::feed::Item;
 use mles_sansio::history::Stub;
@@ -28,30 +28,29 @@ pub const PARSERS: Parsers = Parsers(&[
 /// A client that has sent a message gets frames, which `|` separates. An empty frame stands for the client's token.
 /// It delivers only what it has received, and can store each position.
 fn session(input: &[u8]) -> bool {
-    let mut client = Client::new(ClientConfig::new("a", "c"), &Seed([1; 32])).expect("valid names");
+    let config = ClientConfig {
+        await_stored: true,
+        resend_after_crash: true,
+        history: Some(HistoryOptions::default()),
+        ..ClientConfig::new("a", "c")
+    };
+    let mut client = Client::new(config, &Seed([1; 32])).expect("valid names");
     let mut step = |input: ClientInput| Vec::from_iter(client.step(Now::default(), input));
-    let (conn, mut options, mut features) = (
-        ConnId(0),
-        ClientOptions::default(),
-        ServerFeatures::default(),
-    );
-    (options.await_stored, options.resend_after_crash) = (true, true);
+    let (conn, mut features) = (ConnId(0), ServerFeatures::default());
     (features.has_entries, features.marks_live) = (true, true);
-    step(options.into());
-    step(HistoryOptions::default().into());
-    step(ClientEvent::Timeout.into());
-    step(
-        ClientEvent::Send {
-            frame: "hello".into(),
-        }
-        .into(),
-    );
-    let header = step(ClientInput::Opened { conn, features })
-        .into_iter()
-        .find_map(|output| match output {
-            ClientOutput::Send { frame, .. } => first_line(&frame),
-            _ => None,
-        });
+    step(ClientInput::Timeout);
+    step(ClientInput::Send {
+        frame: "hello".into(),
+    });
+    let header = step(ClientInput::Opened {
+        conn,
+        features: Some(features),
+    })
+    .into_iter()
+    .find_map(|output| match output {
+        ClientOutput::Send { frame, .. } => first_line(&frame),
+        _ => None,
+    });
     let header = header.expect("a header");
     let token = header["entries"].as_str().expect("a token");
     let (mut position, mut has_entry) = (Position::new("c".into()), false);
@@ -63,8 +62,8 @@ fn session(input: &[u8]) -> bool {
         }
     });
     for frame in payloads.clone().take(32).map(frame) {
-        step(ClientEvent::Written { conn }.into());
-        for output in step(ClientEvent::Frame { conn, frame }.into()) {
+        step(ClientInput::Written { conn });
+        for output in step(ClientInput::Frame { conn, frame }) {
             match output {
                 ClientOutput::Deliver { delivery, envelope } => {
                     assert!(

@@ -15,7 +15,7 @@ use mles_connection::http::{Availability, Head, Refusal};
 use mles_connection::outbound::SessionLimits;
 use mles_connection::pending::{AcceptConfig, Pending, Policy, Progress};
 use mles_connection::transport::Socket;
-use mles_sansio::{Closing, Event, Output, Source};
+use mles_sansio::{CloseReason, Event, Output, Source};
 use mles_server::tls::{CertificateResolver, server_config};
 
 use crate::node::List;
@@ -184,7 +184,6 @@ fn play(from_proxy: bool, pieces: &[&[u8]], room: usize) -> (Vec<u8>, Vec<Event>
                             reader: None,
                             role,
                             source: Source::default(),
-                            is_live: false,
                             rest,
                         };
                         let transport = waiting.into_transport();
@@ -204,7 +203,7 @@ fn play(from_proxy: bool, pieces: &[&[u8]], room: usize) -> (Vec<u8>, Vec<Event>
                             connections.execute_output(Output::Resume { conn, link: false });
                         }
                         Event::Closed { .. } | Event::Faulted { .. } => {
-                            let why = Closing::Answer.into();
+                            let why = CloseReason::Answer.into();
                             connections.execute_output(Output::Close { conn, why });
                         }
                         _ => continue,

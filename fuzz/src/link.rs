@@ -101,6 +101,7 @@ fn label(u: &mut Unstructured<'_>) -> Result<Label> {
         origin: node(u)?,
         seq: u.int_in_range(1..=255)?,
         ts: time(u)?,
+        sent: None,
     })
 }
 
@@ -116,6 +117,7 @@ fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
             ts: time(u)?,
             max: one_of(u, &[0, 100, 1 << 20])?,
             probe: u.ratio(1, 8)?,
+            offers: Default::default(),
         }),
         2 => LinkFrame::Path {
             uid,
@@ -128,6 +130,7 @@ fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
             have: (0..u.int_in_range(0..=2)?)
                 .map(|_| Ok((node(u)?, u.int_in_range(0..=255)?)))
                 .collect::<Result<_>>()?,
+            start: None,
         },
         4 => LinkFrame::Done {
             uid,
@@ -156,6 +159,7 @@ pub(crate) fn hello(runtime: &Runtime, uid: NodeId, path: Vec<NodeId>) -> Frame 
         ts: runtime.now.unix,
         max: 1 << 20,
         probe: false,
+        offers: Default::default(),
     };
     LinkFrame::Handshake(handshake).compose()
 }

@@ -19,14 +19,7 @@ pub const PARSERS: Parsers = Parsers(&[
 ]);
 
 fn link(frame: &Frame) -> bool {
-    round_trip(
-        frame,
-        wire::parse_with_sent,
-        |(parsed, sent)| match parsed {
-            LinkFrame::Message(label) => label.compose(*sent),
-            _ => parsed.compose(),
-        },
-    )
+    round_trip(frame, wire::parse, LinkFrame::compose)
 }
 
 fn history(frame: &Frame) -> bool {

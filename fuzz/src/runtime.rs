@@ -118,10 +118,13 @@ impl Runtime {
     pub fn end_bridge_dial(&mut self, fault: Option<DialFault>) {
         match (self.bridge_dials.pop(), fault) {
             (Some(dial), None) => {
-                if dial.0 % 2 == 1 {
-                    self.handle(Input::BridgeMarksReplay { dial });
-                }
-                self.open(Role::Bridged { dial }, Remote::Bridge);
+                self.open(
+                    Role::Bridged {
+                        dial,
+                        marks_live: dial.0 % 2 == 1,
+                    },
+                    Remote::Bridge,
+                );
             }
             (Some(dial), Some(why)) => self.handle(Event::BridgeFailed { dial, why }),
             (None, _) => {}
@@ -182,7 +185,7 @@ impl Runtime {
     pub fn lose(&mut self, conn: ConnId) {
         // A step first closes the sessions whose keys have expired (A6.1), or corrects dates. Until then, the node
         // does not know about the loss.
-        if !self.node.has_rules() && !self.archive.is_enabled() {
+        if !self.node.has_rules() && !self.archive.is_enabled {
             self.conns.remove(&conn);
         }
         let how = Ending::Lost;
@@ -236,7 +239,7 @@ impl Runtime {
             }
             Output::Leave { conn, group } => {
                 // A member can lag while it waits for the archive or the upstream, before it is in a group.
-                let may_wait = self.archive.is_enabled()
+                let may_wait = self.archive.is_enabled
                     || self.node.config().peering != Config::default().peering;
                 assert!(
                     self.conn(conn)
@@ -292,10 +295,10 @@ impl Runtime {
             Frames::One(frame) if remote == Remote::Feed => {
                 assert!(Item::parse(frame).is_some(), "{frame}")
             }
-            Frames::One(frame)
-                if may_be_link && self.archive.is_enabled() && is_extension(frame) => {}
+            Frames::One(frame) if may_be_link && self.archive.is_enabled && is_extension(frame) => {
+            }
             Frames::One(frame) if remote == Remote::ClientWithEntries => {
-                let may_be_notice = self.archive.is_enabled() && is_notice(frame);
+                let may_be_notice = self.archive.is_enabled && is_notice(frame);
                 assert!(
                     frame.payload == TOKEN || envelope::split(frame).is_some() || may_be_notice,
                     "{frame}"

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use mles_common::client::private::Member;
-use mles_common::client::secret::Secret;
+use mles_common::private::Member;
+use mles_common::secret::Secret;
 use mles_common::tls::client_trust::{parse_fingerprint, show_fingerprint};
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::client::{Age, Delivery};

@@ -20,9 +20,13 @@ mod fields;
 mod references;
 pub(crate) mod sequence;
 
-pub use caption::Captioned;
 pub use fields::{Fields, InvalidField};
-pub use references::{Reaction, first_word, mentioned_words, mentions};
+pub use references::{Reaction, mentions};
+#[doc(hidden)]
+pub use {
+    caption::Captioned,
+    references::{first_word, mentioned_words},
+};
 
 /// Limit on a title, in characters.
 const TITLE_MAX: usize = 200;
@@ -157,6 +161,7 @@ impl<'a> Alert<'a> {
 
     /// Whether the text has neither a title nor a marker.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_plain(&self) -> bool {
         let has_marker = self.link.is_some() || !self.tags.is_empty();
         self.title.is_none() && !has_marker && self.priority == Priority::Default
@@ -165,6 +170,7 @@ impl<'a> Alert<'a> {
 
 /// The longest start of a text that has at most this many bytes.
 #[must_use]
+#[doc(hidden)]
 pub fn prefix(text: &str, bytes: usize) -> &str {
     let ends = (0..=bytes.min(text.len())).rev();
     ends.filter_map(|end| text.get(..end)).next().unwrap_or("")

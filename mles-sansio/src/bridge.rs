@@ -15,10 +15,10 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{
-    BridgeId, BridgeTrouble, BridgedChannelId, Closing, ConnId, DialId, Ending, Frame, GroupId,
+    BridgeId, BridgeTrouble, BridgedChannelId, CloseReason, ConnId, DialId, Ending, Frame, GroupId,
     Name, Notice, Seed,
 };
-use crate::client::{ClientEvent, ClientInput, Goodbye};
+use crate::client::{ClientInput, Goodbye};
 use crate::context::{ConnEvent, Context};
 
 mod catch_up;
@@ -125,7 +125,7 @@ impl Bridges {
                 if !core::mem::replace(&mut bridged.has_received, true) {
                     self.handle_first_message(cx, key);
                 }
-                self.drive_client(cx, key, ClientEvent::Frame { conn, frame });
+                self.drive_client(cx, key, ClientInput::Frame { conn, frame });
             }
             // The server's pings show how often to expect a sign of life (B1.3).
             ConnEvent::Heard => {
@@ -138,7 +138,7 @@ impl Bridges {
                 bridged.client.server_pongs();
                 self.drive_client(cx, key, ClientInput::Pong { conn });
             }
-            ConnEvent::Replayed => self.drive_client(cx, key, ClientEvent::Written { conn }),
+            ConnEvent::Replayed => self.drive_client(cx, key, ClientInput::Written { conn }),
             ConnEvent::Overrun | ConnEvent::Drained => {}
             ConnEvent::Faulted(fault) => {
                 self.report(cx, key, BridgeTrouble::Violated(fault.in_message()));
@@ -147,7 +147,7 @@ impl Bridges {
             }
             ConnEvent::Closed(Ending::CloseFrame(code)) => {
                 self.handle_closed(cx, id, Goodbye::Close(code));
-                cx.out.close(id, Closing::Answer);
+                cx.out.close(id, CloseReason::Answer);
             }
             ConnEvent::Closed(Ending::Lost) => self.handle_closed(cx, id, Goodbye::Lost),
         }

@@ -19,7 +19,7 @@ mod members;
 mod version_vector;
 mod waiting;
 
-pub use dates::DateCorrection;
+pub use dates::{DateCorrection, Scope};
 use eviction::{NameGroup, Weight};
 use ext::archive::ArchiveState;
 pub(crate) use ext::archive::Refill;
@@ -106,6 +106,7 @@ impl Config {
 
     /// Whether the history evicts this entry before older ones, because the entry is large (M3.12).
     #[must_use]
+    #[doc(hidden)]
     pub fn history_evicts_early(&self, channel: &str, entry: &Entry) -> bool {
         let bounds = self.bounds_of(channel);
         bounds.admits(entry) && entry.cost() > bounds.share()

@@ -40,7 +40,7 @@ pub(crate) struct Context {
     pub(crate) out: Sink,
 
     // Extensions
-    pub(crate) archive: ext::Archive,
+    pub(crate) archive: ext::ArchiveState,
     /// `None` until the runtime passes [`crate::history::Input::RestoreTime`].
     pub(crate) calendar: Option<Calendar>,
     pub(crate) deletions: DeletionLog,
@@ -50,20 +50,23 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    pub(crate) fn new(config: Config, seed: &Seed) -> Self {
+    pub(crate) fn new(mut config: Config, seed: &Seed) -> Self {
+        config.store_history |= config.keeps_channels();
+        let mut channels = Channels::new(config.history_bytes);
+        channels.forgotten.is_inherited = config.archive.is_some();
         Self {
             now: Now::default(),
             wall_clock: WallClock::default(),
-            channels: Channels::new(config.history_bytes),
+            channels,
+            archive: ext::ArchiveState::new(&config),
+            buckets: Buckets::new(config.send_rate),
             config,
             seed: *seed,
             node_id: NodeId::of(seed),
             shutting_down: false,
             deletions: DeletionLog::default(),
             stamps: Stamps::default(),
-            buckets: Buckets::default(),
             blocks: Blocks::default(),
-            archive: Default::default(),
             calendar: None,
             expiry_at: None,
             out: Sink::default(),

@@ -3,14 +3,14 @@
 //!
 //! ```
 //! use core::time::Duration;
-//! use mles_sansio::control::{self, Quota, SendRate};
+//! use mles_sansio::control::{Quota, SendRate};
 //! use mles_sansio::publish::{Caller, Rejection};
 //! use mles_sansio::{Config, Frame, Input, Node, Now, Output, Seed};
 //!
-//! let (mut node, now) = (Node::new(Config::default(), &Seed([7; 32])), Now::default());
 //! let minute = Duration::from_secs(60);
-//! let rate = SendRate::new(Quota::new(1, minute), None);
-//! node.step(now, control::Input::SetDefaultRate(rate)).for_each(drop);
+//! let send_rate = SendRate::new(Quota::new(1, minute), None);
+//! let mut node = Node::new(Config { send_rate, ..Config::default() }, &Seed([7; 32]));
+//! let now = Now::default();
 //!
 //! let publish = Input::Publish { caller: Caller::new("news".into()), frame: Frame::text("hi") };
 //! node.step(now, publish.clone()).for_each(drop);
@@ -42,8 +42,6 @@ pub const SERVER_UID: &str = "mles";
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
-    /// Use this rate for clients whose [rule](crate::access::Rule::rate) has none.
-    SetDefaultRate(SendRate),
     /// Close the matching sessions, and refuse matching clients for this time. The answer is
     /// [`Output::Kicked`] or [`Output::TooManyBlocks`].
     Kick(Filter, Duration),
@@ -109,12 +107,14 @@ impl Quota {
 
     /// The number of messages or bytes.
     #[must_use]
+    #[doc(hidden)]
     pub fn amount(self) -> u64 {
         self.amount.get()
     }
 
     /// The time in which an empty bucket fills.
     #[must_use]
+    #[doc(hidden)]
     pub fn period(self) -> Duration {
         self.period
     }
@@ -139,6 +139,7 @@ impl SendRate {
 
     /// Whether it limits nothing.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_unlimited(&self) -> bool {
         self.messages.is_none() && self.bytes.is_none()
     }
@@ -161,6 +162,7 @@ pub struct Filter {
 impl Filter {
     /// Whether the filter selects a client.
     #[must_use]
+    #[doc(hidden)]
     pub fn matches(&self, who: Option<&str>, uid: &str, channel: &str, source: Source) -> bool {
         let is_within = |(first, last)| (first..=last).contains(&source);
         self.who.as_deref().is_none_or(|it| Some(it) == who)
@@ -230,6 +232,7 @@ pub struct ChannelInfo {
 /// An item of [`Node::slowed_senders`](crate::Node::slowed_senders).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct SlowedSender {
     /// The name of the rule that has admitted the latest of its clients.
     pub who: Option<Name>,

@@ -17,6 +17,7 @@ mod scope;
 mod start;
 
 pub use cursor::Cursor;
+#[doc(hidden)]
 pub use frames::{Item, compose_header};
 pub(crate) use frames::{confirmation, deletion, entry};
 pub use list::{InvalidList, List};
@@ -24,6 +25,7 @@ pub(crate) use scope::Scope;
 pub(crate) use start::Start;
 
 /// Limit on the messages in the replay of a feed (Z2.3).
+#[doc(hidden)]
 pub const REPLAY_MAX: usize = 10_000;
 
 /// The header fields of a feed.

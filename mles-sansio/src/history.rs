@@ -1,29 +1,76 @@
 //! Deletion, reports of lost messages, and the archive (`spec/history.md`).
 //!
-//! The *window* is the history in a node's memory. The *archive* belongs to the runtime, and contains
-//! the older messages of *kept* channels. A runtime turns all of this on with [`Input::Enable`], even
-//! if it has no archive. Until then, the node emits no [`Output`] of this module, and exchanges no
-//! deletions with its peers. To read an archive, implement [`Rows`], and call [`answer()`].
+//! [`Config::archive`](crate::Config::archive) turns this module on. Without that setting, the node
+//! emits none of its [`Output`]s, and exchanges no deletions with its peers.
+//!
+//! # Deletion
+//!
+//! `Some(Archive::default())` is enough for deletion. A client deletes a message with
+//! [`Input::Delete`], and the operator with [`Input::Erase`]. The node removes the message from its
+//! history, tells the members, and emits [`Output::Deleted`]. Remove the matching messages from your
+//! store, and store the [`Deletion`] itself. Otherwise a peer could bring the messages back.
+//!
+//! After a restart, pass the stored deletions to the new node, then the messages, and then the
+//! [losses](crate::Node::losses).
 //!
 //! ```
-//! use std::sync::Arc;
-//!
-//! use mles_sansio::history::{self, Deletion};
+//! use mles_sansio::history::{self, Archive, Deletion};
 //! use mles_sansio::publish::Caller;
-//! use mles_sansio::{Config, Frame, Input, Instant, Node, Now, Output, Seed};
+//! use mles_sansio::{Config, Frame, Input, Instant, Name, Node, Now, Output, Record, Seed};
 //!
-//! let mut node = Node::new(Config::default(), &Seed([7; 32]));
+//! #[derive(Default)]
+//! struct Store {
+//!     messages: Vec<(Name, Record)>,
+//!     deletions: Vec<Deletion>,
+//! }
+//!
+//! impl Store {
+//!     fn execute(&mut self, output: Output) {
+//!         match output {
+//!             Output::Store { channel, record, .. } => self.messages.push((channel, record)),
+//!             Output::History(history::Output::Deleted(deletion)) => {
+//!                 self.messages.retain(|(channel, record)| {
+//!                     *channel != deletion.channel || !deletion.range.contains(record.id())
+//!                 });
+//!                 self.deletions.push(*deletion);
+//!             }
+//!             _ => {} // A real runtime also executes the outputs for connections.
+//!         }
+//!     }
+//! }
+//!
+//! let archive = Some(Archive::default());
+//! let config = Config { store_history: true, archive, ..Config::default() };
 //! let now = Now { mono: Instant::default(), unix: 1_766_556_000_000_000 };
-//! node.step(now, history::Input::Enable(Arc::default())).for_each(drop);
-//! let (caller, frame) = (Caller::new("family".into()), Frame::text("my PIN is 1234"));
-//! node.step(now, Input::Publish { caller, frame }).for_each(drop);
+//! let (mut node, mut store) = (Node::new(config.clone(), &Seed([7; 32])), Store::default());
+//! for text in ["my PIN is 1234", "good night"] {
+//!     let (caller, frame) = (Caller::new("family".into()), Frame::text(text));
+//!     node.step(now, Input::Publish { caller, frame }).for_each(|output| store.execute(output));
+//! }
 //!
-//! let entry = node.history("family").next().unwrap();
-//! let deletion = Deletion::new("family".into(), entry.id().into(), entry.ts);
-//! let mut outputs = node.step(now, history::Input::Erase(deletion));
-//! assert!(matches!(outputs.next(), Some(Output::History(history::Output::Deleted(_)))));
-//! assert_eq!(node.history("family").count(), 0);
+//! let first = node.history("family").next().unwrap();
+//! let deletion = Deletion::new("family".into(), first.id().into(), first.ts);
+//! node.step(now, history::Input::Erase(deletion)).for_each(|output| store.execute(output));
+//!
+//! // The next run has a new seed.
+//! let mut node = Node::new(config, &Seed([8; 32]));
+//! for deletion in store.deletions {
+//!     node.step(now, history::Input::RestoreDeletion(deletion)).for_each(drop);
+//! }
+//! for (channel, record) in store.messages {
+//!     node.step(now, Input::Restore { channel, record }).for_each(drop);
+//! }
+//! let frames: Vec<_> = node.history("family").map(|record| &record.frame).collect();
+//! assert_eq!(frames, [&Frame::text("good night")]);
 //! ```
+//!
+//! # The archive
+//!
+//! The *window* is the history in a node's memory. The *archive* belongs to the runtime, and contains
+//! the older messages of the channels that [`Archive::retentions`] keep. Add each
+//! [`Store`](crate::Output::Store) of such a channel to the archive, except [announcements](crate::announces).
+//! To answer
+//! [`Output::Fetch`], implement [`Rows`], and call [`answer()`].
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -46,38 +93,89 @@ mod rows;
 pub(crate) mod stamps;
 pub(crate) mod view;
 
-pub use crate::wire::history_frame as wire;
-pub use crate::wire::replay::GAP_NOTICE;
 pub use answer::answer;
-pub use answer::feed::answer_feed;
 pub(crate) use answer::feed::{FeedBatch, FeedFetch, FeedKey};
-pub use calendar::{DoubtedDates, TrustedTime};
 pub use deletion::{Deletion, IdRange};
 pub(crate) use fetch::Purpose;
-pub use fetch::{Archived, FETCH_BYTES, Fetch, FetchId, Fetched, Progress, Stub, Survey};
-pub use repair::{Copies, Merge, RepairStatus, Tombstone, answer_names};
+pub use fetch::{Archived, Fetch, FetchId, Fetched, Progress, Stub};
 pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
-pub use stamps::StoredStamps;
+
+// Only the server's own storage uses these items. They can change in any version.
+#[doc(hidden)]
+pub use {
+    crate::wire::{history_frame as wire, replay::GAP_NOTICE},
+    answer::feed::answer_feed,
+    calendar::{DoubtedDates, TrustedTime},
+    fetch::{FETCH_BYTES, Survey},
+    repair::{Copies, Merge, RepairStatus, Tombstone, answer_names},
+    stamps::StoredStamps,
+};
 
 /// The server in the id of a hole whose messages are unknown.
 pub(crate) const UNKNOWN: u64 = 0;
+
+/// What the runtime's archive keeps, and which requests the runtime answers. The default keeps no
+/// channel, which is enough for deletion.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Archive {
+    /// The channels whose messages the runtime archives, and for how long. For these channels, the
+    /// runtime answers [`Output::Fetch`].
+    pub retentions: Arc<Retentions>,
+    /// Whether the runtime answers [`Output::Commit`]. The node then tells senders when their
+    /// messages are stored (V7.1).
+    pub reports_storage: bool,
+    /// Limit on the bytes of archived messages that wait for the sockets of all sessions. Choose at
+    /// least 3.5 times the largest message. One more message may exceed the limit, and so may a
+    /// small batch of each session. The default is 56 MiB.
+    pub catch_up_bytes: u64,
+    /// Whether the runtime answers requests with `answer_feed`, so that feeds resume from the
+    /// archive (Z3.4).
+    #[doc(hidden)]
+    pub serves_feeds: bool,
+    /// Lets this archive and those of its peers repair each other (V9). The runtime stores
+    /// tombstones, answers [`Output::Copy`], and uses `answer_names`.
+    #[doc(hidden)]
+    pub repair: Option<RepairRole>,
+}
+
+impl Default for Archive {
+    fn default() -> Self {
+        Self {
+            retentions: Arc::default(),
+            reports_storage: false,
+            catch_up_bytes: CATCH_UP_BYTES,
+            serves_feeds: false,
+            repair: None,
+        }
+    }
+}
+
+/// The default of [`Archive::catch_up_bytes`].
+pub(crate) const CATCH_UP_BYTES: u64 = 56 << 20;
+
+/// Which channels an archive copies from its upstream (V9).
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum RepairRole {
+    /// The kept channels that are used here.
+    Server,
+    /// All kept channels.
+    Replica,
+}
 
 /// What the runtime tells the node.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
-    /// Turns the features of this module on. Pass it before any other input. The runtime has to
-    /// archive the messages of the channels that these rules keep.
-    Enable(Arc<Retentions>),
     /// A deletion that an earlier run has emitted. Restore deletions before messages.
     RestoreDeletion(Deletion),
     /// A loss that an earlier run has reported with [`Node::losses`](crate::Node::losses), or a
     /// message that the runtime did not store. Restore losses after messages.
-    ///
-    /// With an empty channel name, any channel may have lost messages up to that time (V2.5). The origin must then be
-    /// one that no node has.
     RestoreLoss(Loss),
+    /// Any channel may have lost messages, for example because the store was damaged (V2.5).
+    #[doc(hidden)]
+    RestoreGeneralLoss(GeneralLoss),
     /// Deletes a message if the caller may do so (V3.2). The answer is [`Output::Answer`].
     Delete {
         /// The client.
@@ -94,18 +192,11 @@ pub enum Input {
     Fetched(Box<Fetched>),
     /// The amount of data that waits for the archive has changed.
     Backlog(Backlog),
-    /// The runtime answers [`Output::Commit`], so the node offers storage reports (V7.1).
-    EnableReports,
-    /// The runtime answers requests with [`answer_feed`], so feeds resume from the archive (Z3.4).
-    EnableFeeds,
-    /// Sets the bytes of archived messages that may wait for the sockets of all sessions. Choose at least 3.5
-    /// times the largest message. One more message may exceed the limit, and so may a small batch of each
-    /// session. The default is 56 MiB.
-    LimitCatchUps(u64),
     /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages, and also before them if
     /// other inputs can arrive meanwhile. The runtime then also gets
-    /// a [`DateCorrection`](crate::DateCorrection) with an empty channel name, which applies to all channels.
+    /// a [`DateCorrection`](crate::DateCorrection) for all channels.
     /// From then on, the node always has a timer, which updates the trusted time every ten minutes.
+    #[doc(hidden)]
     RestoreTime {
         /// The last [`Output::TrustedTime`], if an earlier run has emitted one.
         trusted: Option<TrustedTime>,
@@ -113,6 +204,7 @@ pub enum Input {
         newest: u64,
     },
     /// The operator confirms that the clock is right. Dates that are far ahead of it are corrected.
+    #[doc(hidden)]
     TrustClock {
         /// The latest archived date that is not ahead of the clock, or 0. Corrected dates follow it.
         floor: u64,
@@ -127,30 +219,29 @@ pub enum Input {
     },
     /// The last message of a sender that the archive contains (V7.4). Restore senders after messages, oldest first.
     RestoreSender(Name, Sent),
-    /// The runtime stores tombstones, answers [`Output::Copy`], and uses [`answer_names`]. Its archive and those of its
-    /// peers then repair each other (V9).
-    EnableRepair {
-        /// Whether to copy all kept channels from the upstream, and not only those that are used here.
-        is_replica: bool,
-    },
     /// The archive may have lost messages or payloads, or is usable again, so it has to be compared with
     /// the peers soon. The node also offers the channels that differ.
+    #[doc(hidden)]
     Repair,
     /// The archive has had no room for a payload, so it has to be compared with the peers after a pause.
+    #[doc(hidden)]
     RepairLater,
     /// The archive has gained something of this channel that peers may lack (V9.12).
+    #[doc(hidden)]
     Offer(Name),
     /// The answer to [`Output::Copy`]: what the archive has committed, or `None` if it has failed.
+    #[doc(hidden)]
     Copied(FetchId, Option<Box<Merge>>),
     /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).
+    #[doc(hidden)]
     CancelUpload(Box<Caller>),
-    /// The stamp of the entry in the next [`Restore`](crate::Input::Restore), from [`Output::Stamp`].
-    Stamp(u64),
     /// The runtime stores stamps, so that a feed gets late messages even after a restart (Z3.5). Pass it after the
     /// stored messages and losses. Then store [`Node::stamps`](crate::Node::stamps) with the first write, and again
     /// after the shutdown. An archive also has to implement [`Rows::scan_late`] and [`Rows::removed_stamp`].
+    #[doc(hidden)]
     RestoreStamps(Box<StoredStamps>),
     /// The store may have lost messages, so each reader that resumes from an earlier position needs a gap notice (Z3.6).
+    #[doc(hidden)]
     StoreFailed,
     /// Lets a server and its replica confirm what they have of each other (V10). Pass it before the first link, and again
     /// when the profile changes.
@@ -165,13 +256,16 @@ pub enum Output {
     /// Remove these messages from the store and the archive, and store the deletion itself.
     Deleted(Box<Deletion>),
     /// Messages of another server will never arrive. Store that, and log it (V5.3).
-    /// A loss with an empty channel name concerns all channels (V8.3).
     Hole {
         /// The newest of the missing messages.
         loss: Box<Loss>,
         /// False if the messages are from before this node had the channel, which is no failure.
         was_followed: bool,
     },
+    /// A correction of dates may have hidden messages of any channel from readers (V8.3). Store
+    /// this for [`Input::RestoreGeneralLoss`].
+    #[doc(hidden)]
+    GeneralLoss(Box<GeneralLoss>),
     /// Read from the archive, and answer once with [`Input::Fetched`].
     Fetch(Box<Fetch>),
     /// The answer to [`Input::Delete`]. It comes in the same step, after [`Deleted`](Self::Deleted).
@@ -187,13 +281,12 @@ pub enum Output {
     /// Wait until the archive has committed the messages of a channel, and answer once with [`Input::Committed`].
     Commit(Box<Commit>),
     /// Store this for [`Input::RestoreTime`].
+    #[doc(hidden)]
     TrustedTime(Box<TrustedTime>),
     /// After the earlier messages and deletions of the channel, store the result of [`Copies::merge`]. Answer once with
     /// [`Input::Copied`].
+    #[doc(hidden)]
     Copy(Box<Copies>),
-    /// Store this stamp with the entry of the next [`Store`](crate::Output::Store). The stamp of any other entry is its
-    /// original date, even after a correction. The node emits this only after [`Input::RestoreStamps`].
-    Stamp(u64),
 }
 
 /// Asks whether the messages of a sender are stored (V7.2).
@@ -257,6 +350,18 @@ impl Loss {
             ts,
         }
     }
+}
+
+/// Any channel may have lost messages up to a time (V2.5).
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct GeneralLoss {
+    /// An id that no node has, so that no reader covers the loss.
+    pub origin: NodeId,
+    /// Rises with each further loss of this origin.
+    pub number: u64,
+    /// In microseconds since 1970.
+    pub ts: u64,
 }
 
 /// How much waits for the archive (V4.7).

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{
-    Closing, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces, Output,
+    CloseReason, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces, Output,
     Parting, PeerId, Source, Violation,
 };
 use crate::channel::accept::Accepted;
@@ -26,8 +26,8 @@ mod links;
 mod tree;
 
 pub use crate::api::PeeringConfig as Config;
-pub use crate::wire::link_frame as wire;
-pub use crate::wire::prefix_frame as prefixes;
+#[doc(hidden)]
+pub use crate::wire::{link_frame as wire, prefix_frame as prefixes};
 use dialer::{Dialer, Situation};
 pub(crate) use links::Effect;
 use links::Links;
@@ -107,7 +107,7 @@ impl Peering {
                     self.dialer
                         .handle_refusal(&mut self.situation(cx), peer, code);
                 }
-                cx.out.close(conn, Closing::Answer); // X1.4
+                cx.out.close(conn, CloseReason::Answer); // X1.4
                 self.remove(cx, conn, Parting::There(code));
             }
             (ConnEvent::Closed(Ending::Lost), _) => self.remove(cx, conn, Parting::Lost),
@@ -128,7 +128,7 @@ impl Peering {
         if link.incoming_parts.is_awaited {
             return link.incoming_parts.add(frame); // V10.6
         }
-        let Some((parsed, fields)) = wire::parse_all(frame) else {
+        let Some(parsed) = wire::parse(frame) else {
             return self.links.handle_extension_frame(cx, conn, frame);
         };
         let sender = match &parsed {
@@ -143,13 +143,18 @@ impl Peering {
             return Err(Violation::LinkUid); // F1.4
         }
         match parsed {
-            LinkFrame::Message(label) => link.awaited_payload = Some((label, fields.sent)),
+            LinkFrame::Message(label) => link.awaited_payload = Some(label),
             LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
-            LinkFrame::Join { channel, have, .. } => {
-                let start = link.deletions.and(fields.start); // V5.6
+            LinkFrame::Join {
+                channel,
+                have,
+                start,
+                ..
+            } => {
+                let start = link.deletions.and(start); // V5.6
                 let join = (&channel, &have[..], start);
                 match self.links.upstream == Some(conn) {
                     true => self.links.handle_join_reply(cx, conn, join)?,
@@ -192,7 +197,7 @@ impl Peering {
             }
             // O1.7: nothing leaves with a date that the other end has not checked.
             if link.was_clock_set(cx.now) {
-                self.close(cx, conn, Closing::Restarting);
+                self.close(cx, conn, CloseReason::Restarting);
                 continue;
             }
             let frames = self.links.next_batch(cx, conn, &self.path);
@@ -225,7 +230,7 @@ impl Peering {
             && let Some(peer) = self.situation(cx).upstream_peer
             && !self.dialer.is_listed(peer)
         {
-            self.close(cx, conn, Closing::Unneeded); // U1.5
+            self.close(cx, conn, CloseReason::Unneeded); // U1.5
         }
         self.dialer.restart(&mut self.situation(cx));
     }
@@ -256,14 +261,14 @@ impl Peering {
     }
 
     pub(crate) fn close_for_violation(&mut self, cx: &mut Context, conn: ConnId, why: Violation) {
-        self.close(cx, conn, Closing::Violation(why));
+        self.close(cx, conn, CloseReason::Violation(why));
     }
 
-    pub(crate) fn close(&mut self, cx: &mut Context, conn: ConnId, why: Closing) {
-        if let Closing::Violation(violation) = why {
+    pub(crate) fn close(&mut self, cx: &mut Context, conn: ConnId, why: CloseReason) {
+        if let CloseReason::Violation(violation) = why {
             cx.out.report_violation(conn, violation);
         }
-        cx.out.close(conn, why);
+        cx.out.close(conn, why.clone());
         self.remove(cx, conn, Parting::Here(why));
     }
 

@@ -52,6 +52,7 @@ pub struct Caller {
 /// Identifies a message that a member sends beside its session (Q6).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub struct Upload {
     /// What the message gets as its `sent`.
     pub sent: Sent,
@@ -74,6 +75,7 @@ impl Upload {
 /// What has become of an [`Upload`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
+#[doc(hidden)]
 pub enum UploadState {
     /// The node would accept the message.
     Open,

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use crate::access::Denial;
 use crate::api::{
-    CloseReason, Closing, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output,
-    Source, Violation,
+    CloseReason, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output, Source,
+    Violation,
 };
 use crate::channel::ENTRY_COST;
 use crate::channel::accept::NewMessage;
@@ -182,7 +182,7 @@ impl Sessions {
             (ConnEvent::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
             (ConnEvent::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
             (ConnEvent::Drained, Conn::Joined(session)) if session.is_lagging() => {
-                return self.close(cx, conn, Closing::Violation(Violation::Lagging)); // L2.5
+                return self.close(cx, conn, CloseReason::Violation(Violation::Lagging)); // L2.5
             }
             (ConnEvent::Heard | ConnEvent::Pong | ConnEvent::Replayed | ConnEvent::Drained, _) => {}
             (ConnEvent::Faulted(fault), Conn::Joined(_)) => {
@@ -192,7 +192,7 @@ impl Sessions {
                 return self.close_for_violation(cx, conn, fault.in_header());
             }
             (ConnEvent::Closed(Ending::CloseFrame(_)), _) => {
-                return self.close(cx, conn, Closing::Answer); // L1.1, X1.4
+                return self.close(cx, conn, CloseReason::Answer); // L1.1, X1.4
             }
             (ConnEvent::Closed(Ending::Lost), _) => {
                 return self.remove(cx, conn); // L1.1, X1.15
@@ -208,7 +208,7 @@ impl Sessions {
         violation: Violation,
     ) -> Option<Effect> {
         cx.out.report_violation(conn, violation);
-        self.close(cx, conn, Closing::Violation(violation))
+        self.close(cx, conn, CloseReason::Violation(violation))
     }
 
     /// Closes a connection with a close frame. What is queued is sent first only when the server
@@ -217,10 +217,9 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        why: impl Into<CloseReason>,
+        why: CloseReason,
     ) -> Option<Effect> {
-        let why = why.into();
-        if self.session(conn).is_some() && why != Closing::Restarting.into() {
+        if self.session(conn).is_some() && why != CloseReason::Restarting {
             cx.out.emit(Output::Discard { conn });
         }
         cx.out.close(conn, why);

@@ -1,5 +1,8 @@
 //! Silence alarms: a message when a channel has had none for too long, and one when it is back.
 //!
+//! [`Config::expectations`](crate::Config::expectations) names the channels, and the node's first
+//! step starts their watches.
+//!
 //! The node publishes both messages itself, as the sender `mles`. A runtime with a store keeps what
 //! [`Output`] reports, and passes it back with [`Input::Restore`]. A restart then neither repeats an
 //! alarm nor forgets its recovery.
@@ -41,6 +44,7 @@ impl Expectations {
     /// The longest silence that a channel may have. An exact name takes precedence over any prefix,
     /// and a longer prefix over a shorter one.
     #[must_use]
+    #[doc(hidden)]
     pub fn of(&self, channel: &str) -> Option<Duration> {
         self.rule_for(channel)?.1
     }
@@ -59,8 +63,6 @@ impl Expectations {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
-    /// Watch channels from now on. Pass this input once, before the stored history.
-    Enable(Expectations),
     /// What an earlier run has reported with [`Output::Watching`].
     Restore(Watch),
     /// End the watch of a channel that a prefix has matched, until its next message.

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    BATCH, Closing, Config, ConnId, Event, LagCause, Notice, Output, Timer, Violation,
+    BATCH, CloseReason, Config, ConnId, Event, LagCause, Notice, Output, Timer, Violation,
 };
 
 use crate::common::{World, binary, lags, lost, refusal, replayed, restored, text};
@@ -257,7 +257,7 @@ fn shutdown_of_many() {
     let mut closed = Vec::new();
     for output in world.event(Event::Shutdown) {
         if let Output::Close { conn, why } = output {
-            assert_eq!(why, Closing::Restarting.into());
+            assert_eq!(why, CloseReason::Restarting);
             closed.push(conn.0);
         }
     }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Age, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOutput, End, Goodbye,
+    Age, Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, End, Goodbye,
     ServerFeatures,
 };
 use mles_sansio::{Config, ConnId, Event, Frame, Instant, Output, Seed};
@@ -102,7 +102,7 @@ impl World {
         }
     }
 
-    fn client(&mut self, who: usize, event: impl Into<ClientInput>) {
+    fn client(&mut self, who: usize, event: ClientInput) {
         let now = self.host.now;
         let outputs: Vec<_> = self.clients[who].step(now, event).collect();
         let mut sent = None;
@@ -135,7 +135,7 @@ impl World {
             }
         }
         if let Some(conn) = sent {
-            self.client(who, ClientEvent::Written { conn });
+            self.client(who, ClientInput::Written { conn });
         }
     }
 
@@ -244,13 +244,13 @@ impl World {
         match down {
             Down::Frame(frame, age) => {
                 self.age = age;
-                self.client(who, ClientEvent::Frame { conn, frame });
+                self.client(who, ClientInput::Frame { conn, frame });
             }
             Down::Ping => self.put(who, Up::Pong),
             Down::Close(code) => {
                 self.links[who] = None;
                 let how = Goodbye::Close(code);
-                self.client(who, ClientEvent::Closed { conn, how });
+                self.client(who, ClientInput::Closed { conn, how });
             }
         }
         true
@@ -268,7 +268,14 @@ impl World {
         };
         if !works {
             let lasting = false;
-            return self.client(who, ClientEvent::Failed { conn, lasting });
+            return self.client(
+                who,
+                ClientInput::Failed {
+                    conn,
+                    lasting,
+                    retry_after: None,
+                },
+            );
         }
         self.next += 1;
         let link = Link {
@@ -280,11 +287,23 @@ impl World {
         };
         self.links[who] = Some(link);
         if who == UNTOLD {
-            return self.client(who, ClientEvent::Opened { conn });
+            return self.client(
+                who,
+                ClientInput::Opened {
+                    conn,
+                    features: None,
+                },
+            );
         }
         let mut features = ServerFeatures::default();
         features.marks_live = marks(who);
-        self.client(who, ClientInput::Opened { conn, features });
+        self.client(
+            who,
+            ClientInput::Opened {
+                conn,
+                features: Some(features),
+            },
+        );
     }
 
     fn cut(&mut self, who: usize, both: bool) {
@@ -301,7 +320,7 @@ impl World {
             self.ghosts.push(link);
         }
         let how = Goodbye::Lost;
-        self.client(who, ClientEvent::Closed { conn, how });
+        self.client(who, ClientInput::Closed { conn, how });
     }
 
     /// The server notices the end of a connection, if it still has it.
@@ -352,7 +371,7 @@ impl World {
                     self.cut(who, false);
                 }
                 if self.clients[who].next_timeout().is_some_and(|at| at <= now) {
-                    self.client(who, ClientEvent::Timeout);
+                    self.client(who, ClientInput::Timeout);
                 }
             }
             if self.host.is_due() {
@@ -374,7 +393,7 @@ impl World {
             self.wait(Duration::from_millis(100));
             if round == 2000 {
                 for who in 0..CLIENTS {
-                    self.client(who, ClientEvent::Finish);
+                    self.client(who, ClientInput::Finish);
                 }
             }
         }

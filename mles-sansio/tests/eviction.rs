@@ -1,7 +1,6 @@
 //! Which channel loses entries when all histories together are too large (M3.5, M3.7, L3.9).
 
 use std::ops::Range;
-use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::auth::link_auth;
@@ -267,7 +266,7 @@ fn a_channel_with_subscriptions_costs_nothing_once_it_has_no_entries() {
 #[test]
 fn evicted_messages_are_reported_once_an_hour() {
     let mut world = empty();
-    world.step(history::Input::Enable(Arc::default()));
+    world.configure(|config| config.archive = Some(history::Archive::default()));
     talk(&mut world, 0, "family", &[SHARE; LIMIT]);
     fill(&mut world);
     let report = Output::History(history::Output::Evicted("family".into()));
@@ -322,6 +321,7 @@ fn joining_an_upstream_evicts_without_waiting_for_another_event() {
         ts: world.now.unix,
         max: BUDGET,
         probe: false,
+        offers: Default::default(),
     };
     world.step(frame(1, LinkFrame::Handshake(reply).compose()));
     assert_eq!(world.node.upstream(), Some(uid));

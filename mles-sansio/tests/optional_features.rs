@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Denial, Rights, Rules};
-use mles_sansio::control::{self, Quota, SendRate};
+use mles_sansio::control::{Quota, SendRate};
 use mles_sansio::history::{
     self, Deletion, Fetch, Fetched, MemoryRows, Progress, Retention, Retentions,
 };
-use mles_sansio::silence::{self, Expectations};
+use mles_sansio::silence::Expectations;
 use mles_sansio::{Config, ConnId, Event, Frame, Input, Notice, Output, PeerId, Role, Seed, push};
 
 use crate::common::{self, World, open, opened};
@@ -71,8 +71,8 @@ fn features_of(output: &Output) -> &'static [Feature] {
         | Output::Discard { .. }
         | Output::Close { .. }
         | Output::Notice(_) => &[],
-        Output::Decision(_) => &[Keys],
-        Output::Store { .. } => &[Store],
+        Output::Admitted { .. } => &[Keys],
+        Output::Store { .. } => &[Store, History],
         Output::CorrectDates(_) => &[Store, History],
         Output::Push(_) => &[Push],
         Output::Control(_) => &[Rates],
@@ -90,11 +90,30 @@ fn features_of(output: &Output) -> &'static [Feature] {
     }
 }
 
-fn enabling(feature: Feature) -> Option<Input> {
+fn configure(config: &mut Config, features: &BTreeSet<Feature>) {
     let all = Channels::Prefix("".into());
     let minute = Duration::from_secs(60);
+    if features.contains(&Rates) {
+        config.send_rate = SendRate::new(Quota::new(100, minute), None);
+    }
+    config.expectations = features
+        .contains(&Silence)
+        .then(|| Expectations::new(vec![(all.clone(), Some(minute))], "alarms".into()));
+    config.archive = features.contains(&History).then(|| history::Archive {
+        retentions: Arc::new(Retentions::new(vec![(all, Retention::Forever)])),
+        reports_storage: features.contains(&Reports),
+        serves_feeds: features.contains(&Feeds),
+        repair: features
+            .contains(&Repair)
+            .then_some(history::RepairRole::Replica),
+        ..Default::default()
+    });
+}
+
+/// The input that a feature needs besides its settings.
+fn enabling(feature: Feature) -> Option<Input> {
     Some(match feature {
-        Store => return None,
+        Store | Rates | Silence | History | Reports | Feeds | Repair => return None,
         Keys => Input::SetRules(Arc::new(Rules::new(vec![inputs::rule(
             "",
             Rights::ReadWrite,
@@ -108,22 +127,6 @@ fn enabling(feature: Feature) -> Option<Input> {
             stored: Vec::new(),
         }
         .into(),
-        Rates => {
-            control::Input::SetDefaultRate(SendRate::new(Quota::new(100, minute), None)).into()
-        }
-        Silence => silence::Input::Enable(Expectations::new(
-            vec![(all, Some(minute))],
-            "alarms".into(),
-        ))
-        .into(),
-        History => history::Input::Enable(Arc::new(Retentions::new(vec![(
-            all,
-            Retention::parse("forever")?,
-        )])))
-        .into(),
-        Reports => history::Input::EnableReports.into(),
-        Feeds => history::Input::EnableFeeds.into(),
-        Repair => history::Input::EnableRepair { is_replica: true }.into(),
         Clock => history::Input::RestoreTime {
             trusted: None,
             newest: 0,
@@ -191,11 +194,11 @@ impl Run {
             ..Config::default()
         };
         config.peering.key = inputs::key("peers");
-        let mut order = Vec::from_iter(features.iter().copied());
-        order.sort_by_key(|feature| *feature != History);
+        configure(&mut config, &features);
         self.queue.extend(
-            order
-                .into_iter()
+            features
+                .iter()
+                .copied()
                 .filter_map(enabling)
                 .map(|input| (side, input)),
         );
@@ -381,7 +384,7 @@ fn a_refusal_without_rules_keeps_its_reason_and_its_notice() {
     let [
         Output::Notice(Notice::Violated { .. }),
         Output::Close { why, .. },
-    ] = outputs[..]
+    ] = &outputs[..]
     else {
         panic!("{outputs:?}");
     };

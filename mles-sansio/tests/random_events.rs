@@ -9,7 +9,7 @@ use mles_sansio::access::{Channels, Rules};
 use mles_sansio::feed::{List, compose_header};
 use mles_sansio::header::announcement;
 use mles_sansio::publish::Caller;
-use mles_sansio::silence::{self, Expectations};
+use mles_sansio::silence::Expectations;
 use mles_sansio::{
     Config, ConnId, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node, NodeId, Now,
     Output, Seed, Timer, push,
@@ -105,17 +105,23 @@ impl<'a> Life<'a> {
             names: BTreeSet::new(),
             archive: Archive::default(),
         };
-        let config = Config {
+        let mut config = Config {
             history_limit: [0, 1, 2, 200][usize::from(life.byte() % 4)],
             history_channel_bytes: [0, 200, 1000, 8 << 20][usize::from(life.byte() % 4)],
             history_bytes: [0, 1100, 3000, 64 << 20][usize::from(life.byte() % 4)],
             store_history: life.byte() % 2 == 1,
             ..Config::default()
         };
+        config.archive = life.choose_archive();
+        config.send_rate = life.pick(&control::rates());
+        // Half of the nodes watch the main channel and a prefix.
+        if config.store_history {
+            let watched = [Channels::One(NAMES[0].into()), Channels::Prefix("".into())];
+            let rules = watched.map(|channels| (channels, Some(Duration::from_secs(10))));
+            config.expectations = Some(Expectations::new(rules.into(), NAMES[1].into()));
+            life.names.insert(NAMES[1]);
+        }
         life.node = Recorder::new(config);
-        life.choose_retention();
-        life.enable_history();
-        life.enable_silence_alarms();
         life.handle(life.node.enable_push());
         life
     }
@@ -214,23 +220,11 @@ impl<'a> Life<'a> {
         self.groups.clear();
         let losses = self.node.losses().collect();
         let inputs = self.node.restart(has_push);
-        self.enable_history();
-        self.enable_silence_alarms();
+        self.restore_deletions();
         for input in inputs {
             self.handle(input);
         }
         self.restore_losses(losses);
-    }
-
-    /// Half of the nodes watch the main channel and a prefix.
-    fn enable_silence_alarms(&mut self) {
-        let watched = [Channels::One(NAMES[0].into()), Channels::Prefix("".into())];
-        let rules = watched.map(|it| (it, Some(Duration::from_secs(10))));
-        if self.node.config().store_history {
-            self.names.insert(NAMES[1]);
-            let expectations = Expectations::new(rules.into(), NAMES[1].into());
-            self.handle(silence::Input::Enable(expectations));
-        }
     }
 
     fn payload(&mut self) -> Frame {
@@ -415,7 +409,7 @@ impl<'a> Life<'a> {
                 Output::History(output) => self.execute_history(output),
                 Output::Control(output) => self.execute_control(&output),
                 Output::CorrectDates(_)
-                | Output::Decision(_)
+                | Output::Admitted { .. }
                 | Output::Push(_)
                 | Output::Silence(_)
                 | Output::Identified(_)

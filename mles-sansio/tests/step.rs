@@ -28,16 +28,13 @@ fn join(channel: &str, key: &str) -> Event {
 
 #[track_caller]
 fn assert_denied(outputs: &[Output], denial: Denial, reason: &str) {
-    let [
-        Output::Decision(decision),
-        Output::Close { conn, why },
-        rest @ ..,
-    ] = outputs
-    else {
+    let [Output::Close { conn, why }, rest @ ..] = outputs else {
         panic!("{outputs:?}");
     };
-    assert_eq!((decision.conn, decision.denial), (ConnId(1), Some(denial)));
-    assert_eq!((*conn, *why), (ConnId(1), CloseReason::Denied(denial)));
+    let CloseReason::Denied(refusal) = why else {
+        panic!("{why:?}");
+    };
+    assert_eq!((*conn, refusal.denial), (ConnId(1), denial));
     assert_eq!(why.code(), 4001);
     assert!(why.reason().starts_with(reason), "{}", why.reason());
     let is_left = |it: &Output| matches!(it, Output::Notice(Notice::Left { .. }));

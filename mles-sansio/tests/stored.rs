@@ -9,7 +9,7 @@ use crate::common::{World, restored, text};
 
 /// The next entries, each as channel and number.
 fn step(world: &World, last: &mut Option<StoredAt>, most: usize) -> Vec<(String, u64)> {
-    let entries = world.node.stored_after(*last).take(most);
+    let entries = world.node.records_after(*last).take(most);
     let entries = entries.map(|(at, channel, entry)| {
         *last = Some(at);
         (channel.to_string(), entry.seq)
@@ -69,7 +69,7 @@ fn changes_between_steps_hide_nothing() {
 
 /// S2.3, S2.5: a file may open late, when the node has later messages of the same origin.
 #[test]
-fn older_entries_are_restored_after_hours_with_a_steady_clock() {
+fn older_entries_are_rerecords_after_hours_with_a_steady_clock() {
     let mut world = World::new(Config::default());
     let date = world.now.unix;
     world.advance(Duration::from_secs(2 * 60 * 60));

@@ -1,17 +1,20 @@
 //! Close reasons and debug output.
 
-use mles_sansio::{Closing, Config, Frame, Key, Output, Violation};
+use mles_sansio::{CloseReason, Config, Frame, Key, Output, Violation};
 
 use crate::common::{World, text};
 
 #[test]
 fn close_reasons_are_short_constants() {
     // X1.1: at most 123 bytes, and a sentence. X1.2: a constant without data of the client.
-    let all = Violation::ALL.map(Closing::Violation);
-    for why in [Closing::Answer, Closing::Restarting].iter().chain(&all) {
+    let all = Violation::ALL.map(CloseReason::Violation);
+    for why in [CloseReason::Answer, CloseReason::Restarting]
+        .iter()
+        .chain(&all)
+    {
         let reason: &'static str = why.reason();
         assert!(reason.len() <= 123, "{reason}");
-        assert_eq!(reason.is_empty(), *why == Closing::Answer);
+        assert_eq!(reason.is_empty(), *why == CloseReason::Answer);
         // X1.3: the codes of the table that a client may see, and no others.
         let codes = [1000, 1002, 1007, 1009, 1012, 4000, 4001, 4002, 4003, 4004];
         let more = [4005, 4008, 4010, 4011, 4012];

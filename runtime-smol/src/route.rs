@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use mles_connection::groups::thread;
-use mles_sansio::access::Decision;
 use mles_sansio::{ConnId, Ending, Event, GroupId, Output, control, history};
 
 /// Finds the threads of connections and groups.
@@ -62,7 +61,7 @@ impl Routes {
             | Output::Resume { conn, .. }
             | Output::Ping { conn }
             | Output::Discard { conn }
-            | Output::Decision(Decision { conn, .. })
+            | Output::Admitted { conn, .. }
             | Output::History(history::Output::Pause(conn) | history::Output::Unpause(conn))
             | Output::Control(control::Output::Pace(conn, _)) => conn,
             Output::Store { .. } | Output::Dial { .. } | Output::Notice(_) | _ => {
@@ -130,7 +129,7 @@ mod tests {
         let (conn, how) = (conns[1], Ending::Lost);
         routes.hear(&Event::Closed { conn, how });
         assert_eq!(reached(&mut routes), [2]);
-        let (conn, why) = (conns[2], mles_sansio::Closing::Answer.into());
+        let (conn, why) = (conns[2], mles_sansio::CloseReason::Answer);
         routes.send(Output::Close { conn, why }, |to, _| assert_eq!(to, 2));
         assert_eq!(reached(&mut routes), [0; 0]);
         assert!(routes.groups.is_empty() && routes.members.is_empty());

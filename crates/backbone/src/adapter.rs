@@ -3,10 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
-use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Sent, Violation, auth, header};
+use mles_sansio::history::wire::HistoryFrame;
+use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame, Offers};
+use mles_sansio::{CloseReason, Entry, Frame, Frames, Name, NodeId, Sent, Violation, auth, header};
 
-use crate::{Action, Event, Opening, SentById, Snapshot};
+use crate::log::Log;
+use crate::names::Names;
+use crate::{Action, Event, Losses, Opening, Snapshot, Support, losses};
+use history::Comparison;
+
+mod history;
 
 /// The channel name in the handshake. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -14,8 +20,11 @@ const CHANNEL: &str = "mles";
 /// After this number of pings, each channel was checked. With a ping every 5 s that takes 30 s.
 const PINGS_PER_CHECK: usize = 6;
 
+/// Limit on the losses in one frame, which keeps the frame below 64 KiB (F1.1).
+const LOSSES_PER_FRAME: usize = 256;
+
 /// The upper end of a link whose lower end is the node of this server.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Hash)]
 pub struct Adapter {
     opening: Opening,
     /// The lower end, once its handshake has arrived.
@@ -23,10 +32,20 @@ pub struct Adapter {
     /// The joined channels.
     channels: BTreeMap<Name, Joined>,
     /// The header of a message whose payload is the next frame.
-    awaited_payload: Option<(Label, Option<Sent>)>,
+    awaited_payload: Option<Label>,
     /// The channel that was checked last.
     checked: Option<Name>,
     closed: bool,
+
+    // Extensions
+    /// Whether both handshakes have `"history":1`. Any other node only gets no deleted messages.
+    is_history_agreed: bool,
+    /// Present if both handshakes have `"prefixes":true`.
+    names: Option<Names>,
+    log: Log,
+    /// The number of deletions that have arrived here. `None` until the engine has sent its log.
+    deletions: Option<u64>,
+    comparison: Comparison,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -35,12 +54,14 @@ pub(crate) struct Node {
     pub(crate) max_payload: u64,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Hash)]
 enum Joined {
     /// The engine has not answered yet. Messages that are published meanwhile are in its answer.
-    Reading,
-    /// The number of messages ever added, as far as they have arrived here.
-    Live(u64),
+    /// The node has these sequence numbers.
+    Reading(Vec<(NodeId, u64)>),
+    /// The numbers of messages ever added and of losses ever reported, as far as they have arrived
+    /// here.
+    Live { count: u64, reports: u64 },
 }
 
 impl Adapter {
@@ -54,94 +75,119 @@ impl Adapter {
             awaited_payload: None,
             checked: None,
             closed: false,
+            is_history_agreed: false,
+            names: None,
+            log: Log::default(),
+            deletions: None,
+            comparison: Comparison::Pending,
         }
     }
 
     /// Handles one event and returns the resulting actions. After [`Action::Close`] there are none.
     pub fn handle(&mut self, event: Event) -> Vec<Action> {
-        self.handle_with_sent(event, &SentById::new()).0
-    }
-
-    /// The same for an engine that keeps [`Sent`] (E3.6). `sent` has those of the event's entries.
-    /// Also returns that of the entry in [`Action::Add`], of which an event causes one at most.
-    pub fn handle_with_sent(
-        &mut self,
-        event: Event,
-        sent: &SentById,
-    ) -> (Vec<Action>, Option<Sent>) {
         if self.closed {
-            return (Vec::new(), None);
-        }
-        if let Event::Frame(frame) = &event
-            && let Some((label, sent)) = self.awaited_payload.take()
-        {
-            return (Vec::from_iter(self.add(label, frame.clone())), sent);
+            return Vec::new();
         }
         let actions = match event {
-            Event::Frame(frame) => self.handle_header(wire::parse_with_sent(&frame)),
+            Event::Frame(frame) => self.handle_frame(frame),
             Event::Ping => {
                 let channels = self.next_to_check();
                 vec![Action::Check { channels }]
             }
-            Event::Read { channel, snapshot } => self.handle_read(channel, snapshot, sent),
+            Event::Read {
+                channel,
+                snapshot,
+                losses,
+            } => self.handle_read(channel, snapshot, losses),
             Event::Published {
                 channel,
                 count,
                 entry,
-            } => Vec::from_iter(self.handle_published(&channel, count, &entry, sent)),
-            Event::Checked { counts } if self.agrees_with(&counts) => vec![Action::Pong],
-            Event::Checked { .. } | Event::Lost => vec![Action::Close(Closing::Restarting)],
+                sent,
+            } => Vec::from_iter(self.handle_published(channel, count, &entry, sent)),
+            Event::Checked {
+                counts,
+                reports,
+                deletions,
+            } if self.agrees_with(&counts, &reports, deletions) => vec![Action::Pong],
+            Event::Checked { .. } | Event::Lost => close(CloseReason::Restarting),
+            Event::Deletions { count, log } => self.handle_log(count, &log),
+            Event::Deleted { count, deletion } => self.handle_deleted(count, deletion),
+            Event::Reported { count, by, loss } => self.handle_reported(count, by, loss),
+            Event::Channels { names, cursor } => {
+                let asked = self.names.as_ref();
+                asked.map_or(Vec::new(), |it| it.handle_list(names, cursor))
+            }
+            Event::Active(channel) => {
+                let asked = self.names.as_ref();
+                let asked = asked.filter(|_| !self.channels.contains_key(&channel));
+                asked.map_or(Vec::new(), |it| it.announce(vec![channel], None))
+            }
         };
         self.closed = matches!(actions.last(), Some(Action::Close(_)));
-        (actions, None)
+        actions
     }
 
-    /// The lower end, once its handshake has arrived.
-    pub(crate) fn node(&self) -> Option<Node> {
-        self.node
-    }
-
-    /// Whether the node's next frame is a payload (F1.3).
-    pub(crate) fn awaits_payload(&self) -> bool {
-        self.awaited_payload.is_some()
-    }
-
-    /// Handles a frame that is not a payload. `None` stands for an invalid frame.
-    pub(crate) fn handle_header(
-        &mut self,
-        parsed: Option<(LinkFrame, Option<Sent>)>,
-    ) -> Vec<Action> {
-        let (frame, sent) = parsed.unzip();
-        match (frame, self.node) {
-            (Some(LinkFrame::Handshake(handshake)), None) => {
-                let reply = send(&LinkFrame::Handshake(self.own_handshake()));
-                if handshake.probe {
-                    return vec![reply, Action::Close(Closing::Unneeded)]; // O1.10
-                }
-                self.node = Some(Node {
-                    id: handshake.uid,
-                    max_payload: handshake.max,
-                });
-                vec![reply]
+    fn handle_frame(&mut self, frame: Frame) -> Vec<Action> {
+        if let Some(label) = self.awaited_payload.take() {
+            return Vec::from_iter(self.add(label, frame)); // F1.3
+        }
+        match (wire::parse(&frame), self.node) {
+            (Some(LinkFrame::Handshake(handshake)), None) => self.handle_handshake(&handshake),
+            (_, None) => close(CloseReason::Violation(Violation::LinkFrame)),
+            (None, Some(node)) if self.is_history_agreed => {
+                self.handle_history_frame(node.id, &frame)
             }
-            (Some(LinkFrame::Message(label)), Some(_)) => {
-                self.awaited_payload = Some((label, sent.flatten()));
+            (parsed, Some(_)) => {
+                let mut actions = self.handle_digest(None);
+                actions.extend(self.handle_header(parsed));
+                actions
+            }
+        }
+    }
+
+    fn handle_handshake(&mut self, handshake: &Handshake) -> Vec<Action> {
+        let support = self.opening.support;
+        self.is_history_agreed = support >= Support::History && handshake.offers.history;
+        let has_names =
+            self.is_history_agreed && support >= Support::Names && handshake.offers.prefixes;
+        self.names = has_names.then(|| Names::new(self.opening.backbone));
+
+        let reply = send(&LinkFrame::Handshake(self.own_handshake()));
+        if handshake.probe {
+            return vec![reply, Action::Close(CloseReason::Unneeded)]; // O1.10
+        }
+        self.node = Some(Node {
+            id: handshake.uid,
+            max_payload: handshake.max,
+        });
+        // The engine answers in order, so the log arrives before any channel does.
+        let read_log = (support >= Support::History).then_some(Action::ReadDeletions);
+        [reply].into_iter().chain(read_log).collect()
+    }
+
+    /// Handles a frame of an open link that is not a payload. `None` stands for an invalid frame.
+    fn handle_header(&mut self, frame: Option<LinkFrame>) -> Vec<Action> {
+        match frame {
+            Some(LinkFrame::Message(label)) => {
+                self.awaited_payload = Some(label);
                 Vec::new()
             }
-            (Some(LinkFrame::Join { channel, have, .. }), Some(_)) => {
-                self.channels.insert(channel.clone(), Joined::Reading);
+            Some(LinkFrame::Join { channel, have, .. }) => {
+                self.channels
+                    .insert(channel.clone(), Joined::Reading(have.clone()));
                 // The subscription comes first, so that no message is missed between the two.
                 let subscribe = Action::Subscribe {
                     channel: channel.clone(),
                 };
                 vec![subscribe, Action::Read { channel, have }]
             }
-            (Some(LinkFrame::Leave { channel, .. }), Some(_)) => {
+            Some(LinkFrame::Leave { channel, .. }) => {
                 let joined = self.channels.remove(&channel);
                 Vec::from_iter(joined.map(|_| Action::Unsubscribe { channel }))
             }
             // G2.3: a backbone can't be turned, so `path` is a violation, too.
-            _ => vec![Action::Close(Closing::Violation(Violation::LinkFrame))],
+            _ => close(CloseReason::Violation(Violation::LinkFrame)),
         }
     }
 
@@ -157,65 +203,119 @@ impl Adapter {
             ts: opening.clock,
             max: opening.max_payload,
             probe: false,
+            offers: Offers {
+                history: self.is_history_agreed,
+                prefixes: self.names.is_some(),
+                ..Offers::default()
+            },
         }
     }
 
     /// The node sent a message. Without an answer of the engine the channel is not joined (C1.6).
     fn add(&self, label: Label, frame: Frame) -> Option<Action> {
-        let is_joined = matches!(self.channels.get(&label.channel), Some(Joined::Live(_)));
-        is_joined.then(|| Action::Add {
-            announces: header::announces(&frame, &label.uid, &label.channel),
-            channel: label.channel,
-            entry: Entry {
-                origin: label.origin,
-                seq: label.seq,
-                ts: label.ts,
-                uid: label.uid,
-                frame,
-            },
+        let Label {
+            uid,
+            channel,
+            origin,
+            seq,
+            ts,
+            sent,
+        } = label;
+        let entry = Entry {
+            origin,
+            seq,
+            ts,
+            uid,
+            frame,
+        };
+        // The node may send a message before it learns that the message is deleted.
+        let is_wanted = self.is_live(&channel) && self.log.find(&channel, entry.id()).is_none();
+        is_wanted.then(|| Action::Add {
+            announces: header::announces(&entry.frame, &entry.uid, &channel),
+            channel,
+            entry,
+            sent,
         })
     }
 
-    /// Answers a join: what the engine has, the messages that the node lacks, and `done` (C1.5,
-    /// S3.1).
-    fn handle_read(&mut self, channel: Name, snapshot: Snapshot, sent: &SentById) -> Vec<Action> {
-        let Some(joined) = self.channels.get_mut(&channel) else {
+    /// Answers a join: what the engine has, the losses and then the messages that the node lacks,
+    /// and `done` (C1.5, S3.1, V5.3).
+    fn handle_read(&mut self, channel: Name, mut snapshot: Snapshot, lost: Losses) -> Vec<Action> {
+        let (Some(joined), Some(node)) = (self.channels.get_mut(&channel), self.node) else {
             return Vec::new();
         };
-        *joined = Joined::Live(snapshot.count);
+        let live = Joined::Live {
+            count: snapshot.count,
+            reports: lost.reports,
+        };
+        let have = match std::mem::replace(joined, live) {
+            Joined::Reading(have) => have,
+            // The node joined twice (C1.9), and the first answer has told it all losses up to these.
+            Joined::Live { .. } => snapshot.have.clone(),
+        };
+
+        let possible = losses::possible(&snapshot, &lost, &self.log);
+        let is_kept = |entry: &Entry| self.log.find(&channel, entry.id()).is_none();
+        snapshot.entries.retain(is_kept);
+        let entries = snapshot.entries.iter();
+        let too_large = entries.filter_map(|entry| losses::too_large(node, &channel, entry));
+        let all = lost.recorded.into_iter().chain(possible).chain(too_large);
+        let lacking = losses::above(&have, node, all);
+
+        // G2.6: the snapshot may omit what the node has, so only the engine can find all matches.
+        let ranges = self.log.ranges(&channel);
+        let erase = (snapshot.count > 0 && !ranges.is_empty()).then(|| Action::Erase {
+            channel: channel.clone(),
+            ranges,
+        });
+
         let uid = self.opening.backbone;
         let mut actions = vec![send(&LinkFrame::Join {
             uid,
             channel: channel.clone(),
             have: snapshot.have,
+            start: None,
         })];
-        let entries = snapshot.entries.iter();
-        actions.extend(entries.filter_map(|entry| self.forward(&channel, entry, sent)));
+        for part in lacking.chunks(LOSSES_PER_FRAME) {
+            actions.extend(self.send_history(&HistoryFrame::Lost(part.to_vec())));
+        }
+        for entry in &snapshot.entries {
+            let sent = snapshot.sent.get(&entry.id()).copied();
+            actions.extend(self.forward(&channel, entry, sent));
+        }
         actions.push(send(&LinkFrame::Done { uid, channel }));
+        actions.extend(erase);
         actions
     }
 
     fn handle_published(
         &mut self,
-        channel: &Name,
+        channel: Name,
         count: u64,
         entry: &Entry,
-        sent: &SentById,
+        sent: Option<Sent>,
     ) -> Option<Action> {
-        let Some(Joined::Live(known)) = self.channels.get_mut(channel) else {
-            return None;
-        };
-        *known += 1;
-        if *known != count {
-            // A message is missing, here or in the engine.
-            return Some(Action::Close(Closing::Restarting));
+        if let Some(Joined::Live { count: known, .. }) = self.channels.get_mut(&channel) {
+            *known += 1;
+            if *known != count {
+                // A message is missing, here or in the engine.
+                return Some(Action::Close(CloseReason::Restarting));
+            }
         }
-        self.forward(channel, entry, sent)
+        if let Some(range) = self.log.find(&channel, entry.id()) {
+            let ranges = vec![range];
+            return Some(Action::Erase { channel, ranges }); // G2.6
+        }
+        let node = self.node.filter(|_| self.is_live(&channel))?;
+        match losses::too_large(node, &channel, entry) {
+            Some(loss) => self.send_history(&HistoryFrame::Lost(vec![loss])),
+            None => self.forward(&channel, entry, sent),
+        }
     }
 
     /// Sends a message to the node, unless the node accepted it itself, or does not take one of its
     /// size (F1.5).
-    fn forward(&self, channel: &Name, entry: &Entry, sent: &SentById) -> Option<Action> {
+    fn forward(&self, channel: &Name, entry: &Entry, sent: Option<Sent>) -> Option<Action> {
         let node = self.node?;
         if entry.origin == node.id || entry.frame.payload.len() as u64 > node.max_payload {
             return None;
@@ -226,9 +326,9 @@ impl Adapter {
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
+            sent,
         };
-        let sent = sent.get(&entry.id()).copied();
-        let frames = Frames::Pair(label.compose(sent), entry.frame.clone());
+        let frames = Frames::Pair(label.compose(), entry.frame.clone());
         Some(Action::Send(frames))
     }
 
@@ -242,17 +342,31 @@ impl Adapter {
         next
     }
 
-    /// Whether the counts of the engine are those that have arrived here. A subscription can fall
-    /// silent without an error.
-    fn agrees_with(&self, counts: &[(Name, u64)]) -> bool {
-        let differs = |(channel, count): &(Name, u64)| {
+    /// Whether all messages, reports and deletions that the engine has counted have arrived here
+    /// (G2.7). A subscription can fall silent without an error.
+    fn agrees_with(&self, counts: &[(Name, u64)], reports: &[(Name, u64)], deletions: u64) -> bool {
+        let count_differs = |(channel, counted): &(Name, u64)| {
             let joined = self.channels.get(channel);
-            matches!(joined, Some(Joined::Live(known)) if known != count)
+            matches!(joined, Some(Joined::Live { count, .. }) if count != counted)
         };
-        !counts.iter().any(differs)
+        let reports_differ = |(channel, counted): &(Name, u64)| {
+            let joined = self.channels.get(channel);
+            matches!(joined, Some(Joined::Live { reports, .. }) if reports != counted)
+        };
+        self.deletions.is_none_or(|known| known == deletions)
+            && !counts.iter().any(count_differs)
+            && !reports.iter().any(reports_differ)
+    }
+
+    fn is_live(&self, channel: &str) -> bool {
+        matches!(self.channels.get(channel), Some(Joined::Live { .. }))
     }
 }
 
 fn send(frame: &LinkFrame) -> Action {
     Action::Send(frame.compose().into())
+}
+
+fn close(why: CloseReason) -> Vec<Action> {
+    vec![Action::Close(why)]
 }

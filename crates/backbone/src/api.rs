@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::{Closing, Entry, EntryId, Frames, Key, Name, NodeId, Nonces, Sent};
+use mles_sansio::history::{Deletion, IdRange, Loss};
+use mles_sansio::{CloseReason, Entry, EntryId, Frames, Key, Name, NodeId, Nonces, Sent};
 
 /// The [`Sent`] of those entries of a channel that have one.
 pub type SentById = BTreeMap<EntryId, Sent>;
@@ -21,6 +22,19 @@ pub struct Opening {
     pub clock: u64,
     /// The largest payload that the engine takes, in bytes.
     pub max_payload: u64,
+    /// The requests that the engine executes.
+    pub support: Support,
+}
+
+/// The requests that an engine executes. Each level includes the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Support {
+    /// Those for messages.
+    Messages,
+    /// Those for deletions and losses (G2.5).
+    History,
+    /// Those for the list of channels (G2.10).
+    Names,
 }
 
 /// One occurrence for the adapter to handle.
@@ -36,11 +50,17 @@ pub enum Event {
         channel: Name,
         /// What the engine has of it.
         snapshot: Snapshot,
+        /// What the channel has lost, read in the same step.
+        losses: Losses,
     },
     /// The engine answered [`Action::Check`].
     Checked {
         /// The number of messages ever added to each of the channels; 0 if it has none.
         counts: Vec<(Name, u64)>,
+        /// The number of losses ever published on each channel.
+        reports: Vec<(Name, u64)>,
+        /// The number of deletions ever stored.
+        deletions: u64,
     },
     /// A message was added to a subscribed channel, by this server or another.
     Published {
@@ -50,7 +70,41 @@ pub enum Event {
         count: u64,
         /// The message.
         entry: Entry,
+        /// The number that the sender has for the message (E3.6).
+        sent: Option<Sent>,
     },
+    /// The engine answered [`Action::ReadDeletions`].
+    Deletions {
+        /// The number of deletions ever stored.
+        count: u64,
+        /// The deletion log.
+        log: Vec<Deletion>,
+    },
+    /// This server or another one has stored a deletion.
+    Deleted {
+        /// The number of deletions ever stored, including this one.
+        count: u64,
+        /// The record.
+        deletion: Deletion,
+    },
+    /// A node has reported a loss on a subscribed channel.
+    Reported {
+        /// The number of losses ever published on the channel, including this one.
+        count: u64,
+        /// The node that has reported the loss.
+        by: NodeId,
+        /// The loss.
+        loss: Loss,
+    },
+    /// The engine answered [`Action::ListChannels`].
+    Channels {
+        /// A part of the list. A name may occur in several parts.
+        names: Vec<Name>,
+        /// Selects the next part. It is 0 after the last part.
+        cursor: u64,
+    },
+    /// A channel has a new entry.
+    Active(Name),
     /// The connection to the engine ended, or can't be relied on.
     Lost,
 }
@@ -62,8 +116,22 @@ pub struct Snapshot {
     pub have: Vec<(NodeId, u64)>,
     /// Messages and announcements in history order. Those that the node has may be left out.
     pub entries: Vec<Entry>,
+    /// The numbers that the senders have for these entries.
+    pub sent: SentById,
     /// The number of messages ever added.
     pub count: u64,
+}
+
+/// What the engine has lost of a channel. Each list is sorted by origin.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Losses {
+    /// The newest lost message of each origin (V2.1).
+    pub recorded: Vec<Loss>,
+    /// The last message of each origin at the time when a server that records no losses last added
+    /// an entry. Any message up to these may have been evicted without a record.
+    pub untracked: Vec<Loss>,
+    /// The number of losses ever published on the channel.
+    pub reports: u64,
 }
 
 /// One thing for the runtime to do.
@@ -74,7 +142,7 @@ pub enum Action {
     /// Pass a pong to the node.
     Pong,
     /// Close the node's connection, and that to the engine. The adapter has ended.
-    Close(Closing),
+    Close(CloseReason),
     /// Subscribe to the messages of a channel.
     Subscribe {
         /// The channel.
@@ -98,6 +166,8 @@ pub enum Action {
         channel: Name,
         /// The message.
         entry: Entry,
+        /// The number that the sender has for the message (E3.6).
+        sent: Option<Sent>,
         /// Whether it announces its sender (J3.8).
         announces: bool,
     },
@@ -106,4 +176,31 @@ pub enum Action {
         /// The channels.
         channels: Vec<Name>,
     },
+    /// Subscribe to deletions, then read the deletion log. Answered by [`Event::Deletions`].
+    ReadDeletions,
+    /// Remove the matching entries. Store and publish the record, unless the engine has it.
+    Delete(Deletion),
+    /// Remove the entries that match earlier deletions.
+    Erase {
+        /// The channel.
+        channel: Name,
+        /// The ids, in ascending order. No range contains another one.
+        ranges: Vec<IdRange>,
+    },
+    /// Record and publish losses of the node.
+    Report {
+        /// The channel.
+        channel: Name,
+        /// The node.
+        by: NodeId,
+        /// The losses, all on this channel.
+        losses: Vec<Loss>,
+    },
+    /// Read a part of the list of channels. Answered by [`Event::Channels`].
+    ListChannels {
+        /// That of the previous part. For 0, subscribe to [`Event::Active`] first.
+        cursor: u64,
+    },
+    /// End the subscription to [`Event::Active`].
+    IgnoreChannels,
 }

@@ -30,16 +30,35 @@
 //! | request | the engine |
 //! |---|---|
 //! | [`Action::Subscribe`], [`Action::Unsubscribe`] | starts or ends the subscription |
-//! | [`Action::Read`] | returns a [`Snapshot`] |
+//! | [`Action::Read`] | returns a [`Snapshot`] and the [`Losses`] |
 //! | [`Action::Add`] | ignores a message whose `seq` is not above the highest of its origin; else stores it, counts it and publishes it with the count, to this connection too |
 //! | [`Action::Check`] | returns the count of each channel |
+//!
+//! With [`Support::History`], the adapter announces `"history":1` to the node (G2.5 to G2.9):
+//!
+//! | request | the engine |
+//! |---|---|
+//! | [`Action::ReadDeletions`] | subscribes to deletions, then returns its deletion log |
+//! | [`Action::Delete`] | removes the matching entries; stores, counts and publishes a new record |
+//! | [`Action::Erase`] | removes the matching entries |
+//! | [`Action::Report`] | records, counts and publishes each loss above what it has added or lost |
+//! | [`Action::Add`] | also records each message that it evicts or does not store as a loss |
+//!
+//! With [`Support::Names`], the engine also keeps a list of its channels (G2.10):
+//!
+//! | request | the engine |
+//! |---|---|
+//! | [`Action::ListChannels`] | subscribes to [`Event::Active`], then returns a part of the list |
+//! | [`Action::IgnoreChannels`] | ends that subscription |
+//! | [`Action::Add`] | also lists the channel and publishes its name, once a second at least |
+//!
+//! A deletion changes neither a channel's count nor its highest sequence numbers, so servers with
+//! different support can use the same engine. Each adapter keeps a copy of the deletion log.
 //!
 //! `tests/cases` has a case for each rule, and `tests/model` an engine that passes them.
 //!
 //! Requests are executed in the order of the actions. Answers and published messages arrive in the
 //! order in which the engine produced them. One connection with RESP3 does both.
-//!
-//! The adapter in [`history`] also carries deletions and losses, and needs more from the engine.
 //!
 //! # Flow control
 //!
@@ -53,7 +72,10 @@
 
 mod adapter;
 mod api;
-pub mod history;
+mod log;
+mod losses;
+mod names;
 
 pub use adapter::Adapter;
-pub use api::{Action, Event, Opening, SentById, Snapshot};
+pub use api::{Action, Event, Losses, Opening, SentById, Snapshot, Support};
+pub use log::{LOG_BYTES, cost};

@@ -1,8 +1,8 @@
 //! The adapter between a node's frames and requests to the engine.
 
-use mles_backbone::{Action, Adapter, Event, Opening, Snapshot};
+use mles_backbone::{Action, Adapter, Event, Losses, Opening, Snapshot, Support};
 use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
-use mles_sansio::{Closing, Entry, Frame, Frames, Name, NodeId, Nonces, Violation};
+use mles_sansio::{CloseReason, Entry, Frame, Frames, Name, NodeId, Nonces, Violation};
 
 const NODE: NodeId = NodeId(1);
 const OTHER: NodeId = NodeId(2);
@@ -21,6 +21,7 @@ fn adapter() -> Adapter {
         },
         clock: 1_000,
         max_payload: 100,
+        support: Support::Messages,
     })
 }
 
@@ -33,13 +34,22 @@ fn handshake(probe: bool) -> Event {
         ts: 1_000,
         max: 10,
         probe,
+        offers: Default::default(),
     };
     Event::Frame(LinkFrame::Handshake(handshake).compose())
 }
 
 fn join() -> Event {
     let (uid, channel, have) = (NODE, room(), vec![(NODE, 3)]);
-    Event::Frame(LinkFrame::Join { uid, channel, have }.compose())
+    Event::Frame(
+        LinkFrame::Join {
+            uid,
+            channel,
+            have,
+            start: None,
+        }
+        .compose(),
+    )
 }
 
 fn entry(origin: NodeId, seq: u64, text: &'static str) -> Entry {
@@ -60,7 +70,9 @@ fn read(entries: Vec<Entry>, count: u64) -> Event {
             have,
             entries,
             count,
+            ..Snapshot::default()
         },
+        losses: Losses::default(),
     }
 }
 
@@ -70,6 +82,7 @@ fn published(count: u64, entry: Entry) -> Event {
         channel,
         count,
         entry,
+        sent: None,
     }
 }
 
@@ -106,7 +119,7 @@ fn a_probe_gets_the_reply_and_no_link() {
     let [Action::Send(Frames::One(frame)), Action::Close(why)] = &actions[..] else {
         panic!("{actions:?}");
     };
-    assert_eq!(*why, Closing::Unneeded);
+    assert_eq!(*why, CloseReason::Unneeded);
     let Some(LinkFrame::Handshake(reply)) = wire::parse(frame) else {
         panic!("{frame:?}");
     };
@@ -146,6 +159,7 @@ fn messages_go_both_ways() {
         origin: NODE,
         seq: 5,
         ts: 5,
+        sent: None,
     });
     assert_eq!(adapter.handle(Event::Frame(label.compose())), []);
     let entry = entry(NODE, 5, "five");
@@ -154,16 +168,19 @@ fn messages_go_both_ways() {
         channel,
         entry: entry.clone(),
         announces,
+        sent: None,
     };
     assert_eq!(adapter.handle(Event::Frame(entry.frame)), [add]);
 }
 
 #[test]
 fn whatever_is_in_doubt_closes_the_link() {
-    let restarting = [Action::Close(Closing::Restarting)];
+    let restarting = [Action::Close(CloseReason::Restarting)];
     let three = || entry(OTHER, 3, "three");
     let counts = |count| Event::Checked {
         counts: vec![(room(), count)],
+        reports: vec![],
+        deletions: 0,
     };
     for doubt in [
         published(7, three()),
@@ -181,7 +198,7 @@ fn whatever_is_in_doubt_closes_the_link() {
         path: vec![],
         turn: true,
     };
-    let fault = Action::Close(Closing::Violation(Violation::LinkFrame));
+    let fault = Action::Close(CloseReason::Violation(Violation::LinkFrame));
     assert_eq!(joined().handle(Event::Frame(turn.compose())), [fault]);
 }
 
@@ -193,7 +210,13 @@ fn pings_reach_the_engine_and_check_all_channels_in_turn() {
     for channel in names.clone() {
         let (uid, have) = (NODE, vec![]);
         adapter.handle(Event::Frame(
-            LinkFrame::Join { uid, channel, have }.compose(),
+            LinkFrame::Join {
+                uid,
+                channel,
+                have,
+                start: None,
+            }
+            .compose(),
         ));
     }
     let mut checked = Vec::new();
@@ -204,7 +227,11 @@ fn pings_reach_the_engine_and_check_all_channels_in_turn() {
         };
         checked.extend(channels.iter().cloned());
         assert_eq!(
-            adapter.handle(Event::Checked { counts: vec![] }),
+            adapter.handle(Event::Checked {
+                counts: vec![],
+                reports: vec![],
+                deletions: 0
+            }),
             [Action::Pong]
         );
     }

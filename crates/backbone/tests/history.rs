@@ -1,10 +1,9 @@
 //! The adapter with deletions and losses, between a node's frames and the engine's answers.
 
-use mles_backbone::history::{Action, Adapter, Event, Losses};
-use mles_backbone::{Action as BasicAction, Event as BasicEvent, Opening, SentById, Snapshot};
-use mles_sansio::history::wire::{HistoryFrame, has_history, with_history};
+use mles_backbone::{Action, Adapter, Event, Losses, Opening, Snapshot, Support};
+use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::history::{Deletion, IdRange, Loss};
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
+use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame, Offers};
 use mles_sansio::{Entry, Frame, Frames, Name, NodeId, Nonces};
 
 const NODE: NodeId = NodeId(1 << 80);
@@ -25,30 +24,36 @@ fn opening() -> Opening {
         },
         clock: 1_000,
         max_payload: 100,
+        support: Support::History,
     }
 }
 
 /// Handles an event, and describes the actions.
-fn step(adapter: &mut Adapter, event: impl Into<Event>) -> Vec<String> {
-    let (actions, _) = adapter.handle(event.into(), &SentById::new());
+fn step(adapter: &mut Adapter, event: Event) -> Vec<String> {
+    let actions = adapter.handle(event);
     actions.iter().map(describe).collect()
 }
 
 fn describe(action: &Action) -> String {
     let text = |frame: &Frame| String::from_utf8_lossy(&frame.payload).into_owned();
     match action {
-        Action::Basic(BasicAction::Send(Frames::Pair(_, payload))) => text(payload),
-        Action::Basic(BasicAction::Send(Frames::One(frame))) => describe_frame(frame),
-        Action::Basic(BasicAction::Close(why)) => format!("close {}", why.code()),
-        Action::Basic(BasicAction::Add { entry, .. }) => format!("add {}", entry.seq),
-        Action::Basic(other) => first_word(other),
+        Action::Send(Frames::Pair(_, payload)) => text(payload),
+        Action::Send(Frames::One(frame)) => describe_frame(frame),
+        Action::Close(why) => format!("close {}", why.code()),
+        Action::Add { entry, .. } => format!("add {}", entry.seq),
         Action::ReadDeletions => "read deletions".to_owned(),
         Action::Delete(deletion) => format!("store {}", deletion.range.low),
         Action::Erase { ranges, .. } => {
             format!("erase {:?}", Vec::from_iter(ranges.iter().map(|it| it.low)))
         }
         Action::Report { losses, .. } => format!("report {}", losses[0].seq),
-        Action::ListChannels { .. } | Action::IgnoreChannels | _ => panic!("{action:?}"),
+        Action::Pong
+        | Action::Subscribe { .. }
+        | Action::Unsubscribe { .. }
+        | Action::Read { .. }
+        | Action::Check { .. }
+        | Action::ListChannels { .. }
+        | Action::IgnoreChannels => first_word(action),
     }
 }
 
@@ -62,8 +67,12 @@ fn describe_frame(frame: &Frame) -> String {
                 Vec::from_iter(losses.iter().map(|it| (it.seq, it.ts)))
             )
         }
-        _ if has_history(frame) => "Handshake with history".to_owned(),
-        _ => first_word(&wire::parse(frame).expect("a frame of a link")),
+        _ => {
+            let frame = wire::parse(frame).expect("a frame of a link");
+            let has_history =
+                matches!(&frame, LinkFrame::Handshake(handshake) if handshake.offers.history);
+            first_word(&frame) + if has_history { " with history" } else { "" }
+        }
     }
 }
 
@@ -72,7 +81,7 @@ fn first_word(value: &impl std::fmt::Debug) -> String {
     text.chars().take_while(|it| it.is_alphabetic()).collect()
 }
 
-fn handshake() -> Frame {
+fn handshake(history: bool) -> Frame {
     let handshake = Handshake {
         uid: NODE,
         channel: "mles".into(),
@@ -81,12 +90,16 @@ fn handshake() -> Frame {
         ts: 1_000,
         max: 10,
         probe: false,
+        offers: Offers {
+            history,
+            ..Offers::default()
+        },
     };
     LinkFrame::Handshake(handshake).compose()
 }
 
-fn from_node(frame: HistoryFrame) -> BasicEvent {
-    BasicEvent::Frame(frame.compose(NODE))
+fn from_node(frame: HistoryFrame) -> Event {
+    Event::Frame(frame.compose(NODE))
 }
 
 fn deletion(low: u64, high: u64) -> Deletion {
@@ -112,18 +125,19 @@ fn loss(seq: u64) -> Loss {
     Loss::new(room(), OTHER, seq, 10 * seq)
 }
 
-fn published(count: u64, entry: Entry) -> BasicEvent {
+fn published(count: u64, entry: Entry) -> Event {
     let channel = room();
-    BasicEvent::Published {
+    Event::Published {
         channel,
         count,
         entry,
+        sent: None,
     }
 }
 
 fn shaken() -> Adapter {
     let mut adapter = Adapter::new(opening());
-    let actions = step(&mut adapter, BasicEvent::Frame(with_history(&handshake())));
+    let actions = step(&mut adapter, Event::Frame(handshake(true)));
     assert_eq!(actions, ["Handshake with history", "read deletions"]);
     adapter
 }
@@ -138,12 +152,18 @@ fn linked(log: &[Deletion]) -> Adapter {
 /// The answer to a node that has the number `have`, on a channel to which 9 entries were added.
 fn join(adapter: &mut Adapter, have: u64, entries: &[Entry], losses: Losses) -> Vec<String> {
     let (uid, channel, have) = (NODE, room(), vec![(OTHER, have)]);
-    let join = LinkFrame::Join { uid, channel, have };
-    step(adapter, BasicEvent::Frame(join.compose()));
+    let join = LinkFrame::Join {
+        uid,
+        channel,
+        have,
+        start: None,
+    };
+    step(adapter, Event::Frame(join.compose()));
     let snapshot = Snapshot {
         have: vec![(OTHER, 9)],
         entries: entries.to_vec(),
         count: 9,
+        ..Snapshot::default()
     };
     let channel = room();
     let read = Event::Read {
@@ -163,18 +183,18 @@ fn joined(log: &[Deletion]) -> Adapter {
 /// V5.1.
 #[test]
 fn history_is_announced_only_if_the_engine_and_the_node_support_it() {
-    let offer = BasicEvent::Frame(with_history(&handshake()));
-    let basic = mles_backbone::Adapter::new(opening()).handle(offer.clone());
-    let basic = basic.into_iter().map(|it| describe(&Action::Basic(it)));
-    assert_eq!(Vec::from_iter(basic), ["Handshake"]);
-    let mut disabled = Adapter::disabled(opening());
+    let offer = Event::Frame(handshake(true));
+    let mut disabled = Adapter::new(Opening {
+        support: Support::Messages,
+        ..opening()
+    });
     assert_eq!(step(&mut disabled, offer), ["Handshake"]);
     let digest = from_node(HistoryFrame::Digest(0));
     assert_eq!(step(&mut disabled, digest), ["close 4012"]);
 
     // A node without the extension gets neither its frames nor deleted messages.
     let mut adapter = Adapter::new(opening());
-    let actions = step(&mut adapter, BasicEvent::Frame(handshake()));
+    let actions = step(&mut adapter, Event::Frame(handshake(false)));
     assert_eq!(actions, ["Handshake", "read deletions"]);
     assert_eq!(step(&mut adapter, deletions(&[deletion(8, 8)])), NOTHING);
     let entries = [
@@ -197,10 +217,7 @@ fn the_log_is_sent_if_the_digests_differ() {
     ];
     let own = log[1].digest() ^ log[3].digest();
     for (digest, records) in [(own, &[][..]), (0, &["deleted 1", "deleted 7"])] {
-        let mut events = [
-            from_node(HistoryFrame::Digest(digest)).into(),
-            deletions(&log),
-        ];
+        let mut events = [from_node(HistoryFrame::Digest(digest)), deletions(&log)];
         for _ in 0..2 {
             let mut adapter = shaken();
             let actions = events.clone().map(|it| step(&mut adapter, it)).concat();
@@ -245,10 +262,7 @@ fn new_deletions_go_both_ways_without_an_echo() {
     assert_eq!(step(&mut adapter, deleted(2, 5)), NOTHING);
     assert_eq!(step(&mut adapter, deleted(3, 6)), ["deleted 6"]);
     let forged = HistoryFrame::Deletion(deletion(8, 8)).compose(OTHER);
-    assert_eq!(
-        step(&mut adapter, BasicEvent::Frame(forged)),
-        ["close 4012"]
-    );
+    assert_eq!(step(&mut adapter, Event::Frame(forged)), ["close 4012"]);
 }
 
 /// G2.6.
@@ -268,8 +282,9 @@ fn a_deleted_message_passes_in_neither_direction() {
             origin: OTHER,
             seq,
             ts: 1,
+            sent: None,
         };
-        step(&mut adapter, BasicEvent::Frame(label.compose(None)));
+        step(&mut adapter, Event::Frame(label.compose()));
         // F1.3: a payload is never a frame of the link.
         step(
             &mut adapter,
@@ -283,8 +298,10 @@ fn a_deleted_message_passes_in_neither_direction() {
 /// V5.3, F1.5.
 #[test]
 fn a_join_gets_the_losses_above_what_the_node_has() {
-    let mut losses = Losses::default();
-    losses.recorded = vec![Loss::new(room(), NODE, 4, 40), loss(5)];
+    let losses = Losses {
+        recorded: vec![Loss::new(room(), NODE, 4, 40), loss(5)],
+        ..Losses::default()
+    };
     let answer = |have, entries: &[Entry]| join(&mut linked(&[]), have, entries, losses.clone());
     let nine = [entry(9, "nine")];
     assert_eq!(answer(4, &nine), ["Join", "lost [(5, 50)]", "nine", "Done"]);
@@ -300,8 +317,10 @@ fn a_join_gets_the_losses_above_what_the_node_has() {
 /// G2.9: 8 is stored and 6 to 7 are deleted, so 5 is the newest number that may be lost.
 #[test]
 fn untracked_numbers_are_possible_losses() {
-    let mut losses = Losses::default();
-    losses.untracked = vec![loss(8)];
+    let mut losses = Losses {
+        untracked: vec![loss(8)],
+        ..Losses::default()
+    };
     let log = [deletion(6, 7)];
     let answer = |have| {
         join(
@@ -361,6 +380,6 @@ fn a_missed_deletion_or_report_closes_the_link() {
     ] {
         let mut adapter = joined(&log);
         assert_eq!(step(&mut adapter, doubt), ["close 1012"]);
-        assert_eq!(step(&mut adapter, BasicEvent::Ping), NOTHING);
+        assert_eq!(step(&mut adapter, Event::Ping), NOTHING);
     }
 }

@@ -19,10 +19,9 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::Instant;
 
-use mles_common::client::Event;
 use mles_sansio::{Frame, Name};
 
-use crate::{Envelope, Error, Message, Options, Position, Rights, Update};
+use crate::{Error, Message, Options, Position, Rights, Update};
 
 /// A client for any number of threads, which share its clones. It ends when the last one is dropped, or when it has
 /// [closed](Self::close).
@@ -63,7 +62,7 @@ impl Client {
     }
 
     /// Sends what is in the queue, waits until the server has accepted it, and ends the client. While the server can't
-    /// be reached, it goes on trying: [`finish`](Self::finish) and [`next_until`](Self::next_until) have a deadline. After
+    /// be reached, it goes on trying: [`finish`](Self::finish) and [`next_update_until`](Self::next_update_until) have a deadline. After
     /// the end, it returns the reason at once.
     ///
     /// Like [`Client::close`](crate::Client::close), it also waits until an archive has stored the messages.
@@ -75,7 +74,7 @@ impl Client {
         block_on(self.0.close(), thread::park)
     }
 
-    /// Does the same as [`close`](Self::close) without waiting. [`Event::Ended`] reports the end.
+    /// Does the same as [`close`](Self::close) without waiting. [`Event::Ended`](crate::Event::Ended) reports the end.
     pub fn finish(&self) {
         self.0.finish();
     }
@@ -118,7 +117,7 @@ impl Client {
         self.0.irregularities()
     }
 
-    /// What the server allows the client's key. It is known from [`Event::CaughtUp`] on. A message of a client that may
+    /// What the server allows the client's key. It is known from [`Event::CaughtUp`](crate::Event::CaughtUp) on. A message of a client that may
     /// only read ends it with [`Error::Refused`].
     #[must_use]
     pub fn rights(&self) -> Rights {
@@ -131,40 +130,9 @@ impl Client {
         self.0.position()
     }
 
-    /// The next event, if there is one already.
-    pub fn ready(&self) -> Option<Event> {
+    /// The next update, if there is one already.
+    pub fn ready(&self) -> Option<Update> {
         self.0.ready()
-    }
-
-    /// The next event; `None` after the end.
-    pub fn next(&self) -> Option<Event> {
-        block_on(self.0.next(), thread::park)
-    }
-
-    /// The same with a deadline.
-    ///
-    /// # Errors
-    /// There was no event.
-    pub fn next_until(&self, deadline: Instant) -> Result<Option<Event>, TimedOut> {
-        Ok(self
-            .next_with_envelope_until(deadline)?
-            .map(|(event, _)| event))
-    }
-
-    /// The next event, with the sender, time and id of [`Event::Received`] if the server has entries.
-    pub fn next_with_envelope(&self) -> Option<(Event, Option<Envelope>)> {
-        block_on(self.0.next_with_envelope(), thread::park)
-    }
-
-    /// The same with a deadline.
-    ///
-    /// # Errors
-    /// There was no event.
-    pub fn next_with_envelope_until(
-        &self,
-        deadline: Instant,
-    ) -> Result<Option<(Event, Option<Envelope>)>, TimedOut> {
-        block_until(self.0.next_with_envelope(), deadline)
     }
 
     /// The next message, join or change of the connection; `None` after the end.

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use mles_common::client::ENDED;
 use mles_sansio::client::End;
+
+use crate::Cause;
 
 /// Why an operation failed. The text is one line that says what to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,12 +45,10 @@ pub enum Error {
     System(String),
 }
 
-pub(crate) const PANICKED: &str = "the client's thread has panicked; please report this bug";
-
 impl Error {
     /// The result of a client that has ended.
-    pub(crate) fn of(end: End, why: &str) -> Result<(), Self> {
-        let text = why.to_owned();
+    pub(crate) fn of(end: End, why: &Cause) -> Result<(), Self> {
+        let text = why.to_string();
         Err(match end {
             End::Done => return Ok(()),
             End::Refused { code } => Self::Refused { code, text },
@@ -72,7 +71,7 @@ impl fmt::Display for Error {
             | Self::NotStored { text, .. }
             | Self::TooBig(text)
             | Self::System(text) => text,
-            Self::Ended => ENDED,
+            Self::Ended => "the client has ended",
         })
     }
 }

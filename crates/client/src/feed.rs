@@ -23,16 +23,14 @@ use std::future::poll_fn;
 use std::sync::Arc;
 use std::time::Instant;
 
-use mles_common::client::feed_list;
-use mles_common::client::link::Link;
-use mles_common::io::address::Address;
-use mles_common::tls::client_trust::client_config;
+use mles_common::feed_list;
+use mles_common::link::Link;
 pub use mles_sansio::feed::Cursor;
 use mles_sansio::internal::compose_query;
 
 use crate::blocking::{TimedOut, block_on, block_until};
 use crate::socket::Target;
-use crate::{Envelope, Error, Event, IdRange, Message, Name, Options};
+use crate::{Error, Event, IdRange, Message, Name, Options};
 use connection::Reconnecting;
 use progress::Progress;
 use queue::Queue;
@@ -59,8 +57,6 @@ pub enum Update {
         channel: Name,
         /// The message.
         message: Message,
-        /// What the server says about the message.
-        envelope: Envelope,
         /// Where a later feed continues after this message.
         cursor: Cursor,
     },
@@ -73,7 +69,7 @@ pub enum Update {
         ranges: Vec<IdRange>,
     },
     /// The state of the connection has changed. [`Event::Resumed`] reports that messages may be missing. This is never
-    /// [`Event::Received`] or [`Event::Ended`].
+    /// [`Event::Ended`].
     Status(Event),
 }
 
@@ -94,9 +90,9 @@ impl Feed {
                 "a feed cannot decrypt a private channel: use a client".to_owned(),
             ));
         }
-        let (hints, history, cursor) = (options.hints, options.history.clone(), options.cursor);
         let asks_name = options.name_from_key && link.bound_name().is_none();
         let options = options.check(&link)?;
+        let target = Target::new(&link, &options)?;
         let list = feed_list::parse(&options.config.channel);
         let list =
             list.map_err(|why| Error::Invalid(format!("the list of channels is invalid: {why}")))?;
@@ -106,14 +102,8 @@ impl Feed {
             .as_ref()
             .filter(|_| asks_name)
             .map(|key| compose_query("", key));
-        let progress = Progress::new((name, key), list, &history, cursor)?;
-        let target = Target {
-            address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
-            tls: client_config(&options.trust, hints).map_err(Error::Invalid)?,
-            hints,
-            max_message: options.max_message,
-        };
-        let (queue, woken) = Queue::new(cursor)?;
+        let progress = Progress::new((name, key), list, &options.history, options.cursor)?;
+        let (queue, woken) = Queue::new(options.cursor)?;
         let connection = Reconnecting::new(
             target,
             progress,

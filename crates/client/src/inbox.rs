@@ -1,46 +1,27 @@
-//! The events that wait for the user, and the position after those that the user has taken.
+//! The updates that wait for the user, and the position after those that the user has taken.
 
 use std::collections::VecDeque;
-use std::ops::Range;
 
-use mles_common::client::age::{AgeTracker, MessageAge};
 use mles_sansio::client::Advance;
 
-use crate::{Envelope, Event, IdRange, Name, Position};
+use crate::{Event, Name, Position, Update};
 
 /// What the thread of a client passes to the inbox.
 pub(crate) enum Report {
-    Item(Item),
-    /// Applies when the user has taken all earlier items.
+    Update(Update),
+    /// Applies when the user has taken all earlier updates.
     Advanced(Advance),
 }
 
-impl Report {
-    pub(crate) fn event(event: Event, envelope: Option<Envelope>) -> Self {
-        Self::Item(Item::Event(event, envelope))
-    }
-}
-
-/// What the user can take.
-pub(crate) enum Item {
-    /// An event, with the envelope of a received message if the server has entries.
-    Event(Event, Option<Envelope>),
-    Deleted(IdRange),
-    NotStored(Range<u64>),
-}
-
 struct Queued {
-    item: Item,
-    age: MessageAge,
-    /// Covers the item, and whatever the client has skipped before the next item.
+    update: Update,
+    /// Covers the update, and whatever the client has skipped before the next update.
     advance: Option<Advance>,
 }
 
 #[derive(Default)]
 pub(crate) struct Inbox {
     queue: VecDeque<Queued>,
-    /// Sees every event, including those that are dropped later.
-    ages: AgeTracker,
     channel: Name,
     position: Option<Position>,
 }
@@ -48,10 +29,8 @@ pub(crate) struct Inbox {
 impl Inbox {
     /// `position` is where the client starts.
     pub(crate) fn new(channel: Name, position: Option<Position>) -> Self {
-        let ages = position.as_ref().map(|_| AgeTracker::resumed());
         Self {
             queue: VecDeque::new(),
-            ages: ages.unwrap_or_default(),
             channel,
             position,
         }
@@ -66,42 +45,40 @@ impl Inbox {
     }
 
     pub(crate) fn events(&self) -> impl Iterator<Item = &Event> {
-        self.queue.iter().filter_map(|queued| match &queued.item {
-            Item::Event(event, _) => Some(event),
-            Item::Deleted(_) | Item::NotStored(_) => None,
-        })
+        self.queue
+            .iter()
+            .filter_map(|queued| queued.update.status())
     }
 
     pub(crate) fn push(&mut self, report: Report) {
-        let item = match report {
-            Report::Item(item) => item,
+        let update = match report {
+            Report::Update(update) => update,
             Report::Advanced(advance) => return self.append_advance(Some(advance)),
         };
-        // A program that only sends takes no items, and a full inbox would stall it.
-        if let Item::NotStored(later) = &item
-            && let Some(Item::NotStored(earlier)) = self.queue.back_mut().map(|last| &mut last.item)
+        // A program that only sends takes no updates, and a full inbox would stall it.
+        if let Update::NotStored(later) = &update
+            && let Some(Update::NotStored(earlier)) =
+                self.queue.back_mut().map(|last| &mut last.update)
         {
             earlier.end = later.end;
             return;
         }
-        let age = match &item {
-            Item::Event(event, envelope) => self.ages.observe(event, envelope.as_ref()),
-            Item::Deleted(_) | Item::NotStored(_) => MessageAge::Live,
-        };
-        let advance = None;
-        self.queue.push_back(Queued { item, age, advance });
+        self.queue.push_back(Queued {
+            update,
+            advance: None,
+        });
     }
 
-    pub(crate) fn take(&mut self) -> Option<(Item, MessageAge)> {
-        let Queued { item, age, advance } = self.queue.pop_front()?;
+    pub(crate) fn take(&mut self) -> Option<Update> {
+        let Queued { update, advance } = self.queue.pop_front()?;
         self.apply(advance);
-        Some((item, age))
+        Some(update)
     }
 
     /// Removes each [`Event::Connected`].
     pub(crate) fn remove_connected(&mut self) {
         for queued in std::mem::take(&mut self.queue) {
-            if matches!(queued.item, Item::Event(Event::Connected, _)) {
+            if queued.update == Update::Status(Event::Connected) {
                 self.append_advance(queued.advance);
             } else {
                 self.queue.push_back(queued);
@@ -109,15 +86,14 @@ impl Inbox {
         }
     }
 
-    /// Replaces the oldest items with a gap. The position passes them when the user takes that gap.
+    /// Replaces the oldest updates with a gap. The position passes them when the user takes that gap.
     pub(crate) fn drop_oldest(&mut self, count: usize) {
         let mut advance = None;
         for dropped in self.queue.drain(..count) {
             merge(&mut advance, dropped.advance);
         }
-        let item = Item::Event(Event::Resumed { gap_possible: true }, None);
-        let age = MessageAge::Live;
-        self.queue.push_front(Queued { item, age, advance });
+        let update = Update::Status(Event::Resumed { gap_possible: true });
+        self.queue.push_front(Queued { update, advance });
     }
 
     fn append_advance(&mut self, advance: Option<Advance>) {

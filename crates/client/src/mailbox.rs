@@ -7,23 +7,24 @@ use std::sync::{Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
-use mles_common::client::age::MessageAge;
-use mles_common::client::{COMMANDS, EVENTS, Event};
 use mles_common::io::thread::lock;
 use mles_sansio::Frame;
-use mles_sansio::client::{ClientEvent, End};
+use mles_sansio::client::{ClientInput, End};
 
-use crate::error::PANICKED;
-use crate::inbox::{Inbox, Item, Report};
-use crate::{Error, Position};
+use crate::inbox::{Inbox, Report};
+use crate::{Cause, Error, Event, Position, Update};
+
+/// Size of the queue from the user to the client.
+pub const REQUESTS: usize = 256;
+
+/// Size of the queue from the client to its user. When it is full, the client stops reading.
+pub(crate) const EVENTS: usize = 256;
 
 /// A single lock. It is only held to move values.
 pub(crate) struct Mailbox {
     inner: Mutex<Inner>,
     /// Wakes the thread.
     wake_writer: UnixStream,
-    /// When a write that had to wait for the network last made progress.
-    pub(crate) uploaded_at: Mutex<Option<Instant>>,
     /// Disconnected after the last thread has ended.
     #[cfg(test)]
     pub(crate) life: Mutex<Option<std::sync::mpsc::Sender<()>>>,
@@ -39,8 +40,8 @@ pub(crate) struct Turn {
 
 #[derive(Default)]
 struct Inner {
-    /// Messages to send, and possibly [`ClientEvent::Finish`].
-    requests: VecDeque<ClientEvent>,
+    /// Messages to send, and possibly [`ClientInput::Finish`].
+    requests: VecDeque<ClientInput>,
     /// No more messages are accepted.
     finished: bool,
     events: Inbox,
@@ -71,7 +72,6 @@ impl Mailbox {
                 ..Inner::default()
             }),
             wake_writer,
-            uploaded_at: Mutex::default(),
             #[cfg(test)]
             life: Mutex::default(),
         }
@@ -106,11 +106,11 @@ impl Mailbox {
             let reason = reason.filter(|error| !matches!(error, Error::NotStored { .. }));
             return Poll::Ready(Err(reason.unwrap_or(Error::Ended)));
         }
-        if inner.requests.len() >= COMMANDS {
+        if inner.requests.len() >= REQUESTS {
             wait_as_task(&mut inner.sender_tasks, cx);
             return Poll::Pending;
         }
-        let request = frame.take().map(|frame| ClientEvent::Send { frame });
+        let request = frame.take().map(|frame| ClientInput::Send { frame });
         inner.requests.extend(request);
         self.wake_thread(&mut inner);
         Poll::Ready(Ok(()))
@@ -120,7 +120,7 @@ impl Mailbox {
     pub(crate) fn finish(&self) {
         let mut inner = self.lock();
         if !std::mem::replace(&mut inner.finished, true) {
-            inner.requests.push_back(ClientEvent::Finish);
+            inner.requests.push_back(ClientInput::Finish);
         }
         wake(&mut inner.sender_tasks);
         self.wake_thread(&mut inner);
@@ -133,14 +133,14 @@ impl Mailbox {
             let Event::Waiting { why } = event else {
                 return None;
             };
-            why.split("; trying again").next().filter(|_| !retries)
+            (!retries).then(|| why.cause.to_string())
         });
         if inner.joined {
             // The caller learns of it by the return. Earlier events explain why it took so long.
             inner.events.remove_connected();
             Poll::Ready(Ok(()))
         } else if let Some(why) = lost {
-            Poll::Ready(Err(Error::Unreachable(why.to_owned())))
+            Poll::Ready(Err(Error::Unreachable(why)))
         } else {
             inner.poll_outcome(cx)
         }
@@ -163,14 +163,9 @@ impl Mailbox {
         self.wake_thread(&mut inner);
     }
 
-    /// The next event, if there is one already.
-    pub(crate) fn ready(&self) -> Option<Event> {
-        let mut inner = self.lock();
-        loop {
-            if let (Item::Event(event, _), _) = self.take(&mut inner)? {
-                return Some(event);
-            }
-        }
+    /// The next update, if there is one already.
+    pub(crate) fn ready(&self) -> Option<Update> {
+        self.take(&mut self.lock())
     }
 
     /// The position after the events that the user has taken.
@@ -178,7 +173,7 @@ impl Mailbox {
         self.lock().events.position()
     }
 
-    fn take(&self, inner: &mut Inner) -> Option<(Item, MessageAge)> {
+    fn take(&self, inner: &mut Inner) -> Option<Update> {
         let event = inner.events.take();
         inner.full_since = None;
         // Not for each event, so that it has more to do when it continues.
@@ -189,7 +184,7 @@ impl Mailbox {
     }
 
     /// Waits for the next event; `None` after the end.
-    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<(Item, MessageAge)>> {
+    pub(crate) fn poll_next(&self, cx: &Context<'_>) -> Poll<Option<Update>> {
         let mut inner = self.lock();
         let event = self.take(&mut inner);
         if event.is_some() || inner.over {
@@ -206,7 +201,7 @@ impl Mailbox {
         &self,
         events: &mut Vec<Report>,
         joined: bool,
-        requests: &mut VecDeque<ClientEvent>,
+        requests: &mut VecDeque<ClientInput>,
         unconfirmed: bool,
     ) -> Option<Turn> {
         let mut inner = self.lock();
@@ -214,7 +209,7 @@ impl Mailbox {
             return None;
         }
         inner.joined |= joined;
-        if let Some(Report::Item(Item::Event(Event::Ended { end, why }, _))) = events.last() {
+        if let Some(Report::Update(Update::Status(Event::Ended { end, why }))) = events.last() {
             inner.outcome = Some(Error::of(*end, why));
         }
         if joined || !events.is_empty() {
@@ -260,12 +255,12 @@ impl Mailbox {
     pub(crate) fn end(&self) {
         let mut inner = self.lock();
         if std::thread::panicking() && inner.outcome.is_none() {
-            inner.outcome = Some(Err(Error::System(PANICKED.to_owned())));
+            inner.outcome = Some(Err(Error::System(Cause::Panicked.to_string())));
             let ended = Event::Ended {
                 end: End::Unreachable,
-                why: PANICKED.to_owned(),
+                why: Cause::Panicked,
             };
-            inner.events.push(Report::event(ended, None));
+            inner.events.push(Report::Update(Update::Status(ended)));
         }
         inner.over = true;
         inner.requests.clear();

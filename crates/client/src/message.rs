@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use mles_sansio::client::Delivery;
+
 use crate::alert::Alert;
 use crate::chat::{self, Names};
 use crate::{EntryId, Envelope, Event, Frame, IdRange, Kind, MessageAge, Name};
@@ -15,7 +17,7 @@ pub enum Update {
     Message(Message),
     /// A member has joined.
     Joined(Join),
-    /// The state of the connection has changed. This is never [`Event::Received`].
+    /// The state of the connection has changed.
     Status(Event),
     /// The server has deleted the messages whose [`entry_id`](Message::entry_id) is in this range. The range may
     /// contain messages that you never received, and may be reported again. Requires
@@ -46,6 +48,8 @@ pub struct Message {
     pub entry_id: Option<EntryId>,
     /// Whether the message is from the history, was missed during an outage, or is live.
     pub age: MessageAge,
+    /// What the server says about the message. It requires a server with entries.
+    pub envelope: Option<Envelope>,
     /// The name in front of the text.
     prefix: Option<Name>,
 }
@@ -58,9 +62,38 @@ pub struct Join {
     pub name: Name,
     /// When the member joined, compared with the connections of this client.
     pub age: MessageAge,
+    /// What the server says about the announcement. It requires a server with entries.
+    pub envelope: Option<Envelope>,
 }
 
 impl Message {
+    /// `names` are the members that have joined.
+    pub(crate) fn new(
+        frame: Frame,
+        envelope: Option<Envelope>,
+        age: MessageAge,
+        names: &Names,
+    ) -> Self {
+        let known = envelope.as_ref();
+        let sender = known.and_then(chat::sender).cloned();
+        let claimed = || names.split(text_of(&frame)?).0.map(Name::from);
+        let id = |envelope: &Envelope| match envelope.seal {
+            Some(seal) => format!("{:032x}", seal.id), // D4.3
+            None => envelope.id.to_string(),
+        };
+        Self {
+            prefix: sender.clone().or_else(claimed),
+            sender,
+            time: known
+                .and_then(|envelope| UNIX_EPOCH.checked_add(Duration::from_micros(envelope.ts))),
+            id: known.map(id),
+            entry_id: known.map(|envelope| envelope.id).filter(|id| id.number > 0),
+            age,
+            frame,
+            envelope,
+        }
+    }
+
     /// The text without the `name: ` that chat programs put in front of it. `None` for a binary message.
     #[must_use]
     pub fn text(&self) -> Option<&str> {
@@ -89,34 +122,30 @@ impl Message {
 }
 
 impl Update {
-    /// Converts an event. `names` collects the members that have joined.
-    pub(crate) fn new(
-        event: Event,
-        envelope: Option<&Envelope>,
+    /// The event, if this is a [`Status`](Self::Status).
+    #[must_use]
+    pub fn status(&self) -> Option<&Event> {
+        let Self::Status(event) = self else {
+            return None;
+        };
+        Some(event)
+    }
+
+    /// `names` collects the members that have joined.
+    pub(crate) fn received(
+        delivery: Delivery,
+        envelope: Option<Envelope>,
         age: MessageAge,
         names: &mut Names,
     ) -> Self {
-        let Event::Received(delivery) = event else {
-            return Self::Status(event);
+        let Some(name) = delivery.joined else {
+            return Self::Message(Message::new(delivery.frame, envelope, age, names));
         };
-        if let Some(name) = delivery.joined {
-            names.add(&name);
-            return Self::Joined(Join { name, age });
-        }
-        let sender = envelope.and_then(chat::sender).cloned();
-        let claimed = || names.split(text_of(&delivery.frame)?).0.map(Name::from);
-        let id = |envelope: &Envelope| match envelope.seal {
-            Some(seal) => format!("{:032x}", seal.id), // D4.3
-            None => envelope.id.to_string(),
-        };
-        Self::Message(Message {
-            prefix: sender.clone().or_else(claimed),
-            sender,
-            time: envelope.and_then(|it| UNIX_EPOCH.checked_add(Duration::from_micros(it.ts))),
-            id: envelope.map(id),
-            entry_id: envelope.map(|it| it.id).filter(|id| id.number > 0),
+        names.add(&name);
+        Self::Joined(Join {
+            name,
             age,
-            frame: delivery.frame,
+            envelope,
         })
     }
 }
@@ -127,10 +156,10 @@ fn text_of(frame: &Frame) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
+    use mles_sansio::client::Age;
     use mles_sansio::envelope::{Enveloped, split};
 
     use super::*;
-    use crate::{Age, Delivery};
 
     /// The message for a text from this uid, or from a server without entries. Alice has joined.
     fn message(uid: Option<&str>, text: &str) -> Message {
@@ -145,8 +174,12 @@ mod tests {
         let mut names = Names::default();
         let mut update = |joined| {
             let (frame, age) = (Frame::text(text.to_owned()), Age::Live);
-            let event = Event::Received(Delivery { frame, age, joined });
-            Update::new(event, envelope.as_ref(), MessageAge::Live, &mut names)
+            Update::received(
+                Delivery { frame, age, joined },
+                envelope.clone(),
+                MessageAge::Live,
+                &mut names,
+            )
         };
         assert!(matches!(update(Some("alice".into())), Update::Joined(_)));
         let Update::Message(message) = update(None) else {

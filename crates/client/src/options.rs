@@ -3,11 +3,10 @@
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use mles_common::client::Options as Inner;
-use mles_common::client::link::Link;
-use mles_common::client::secret::Secret;
+use mles_common::link::Link;
+use mles_common::secret::Secret;
 use mles_common::tls::client_trust::{Trust, TrustHints};
-use mles_sansio::client::{Device, HistoryOptions, Position};
+use mles_sansio::client::{ClientConfig, Device, HistoryOptions, Position};
 use mles_sansio::internal::compose_query;
 use mles_sansio::{Frame, Key};
 
@@ -23,15 +22,16 @@ use crate::feed::Cursor;
 /// ```
 #[derive(Clone, Debug)]
 pub struct Options {
-    pub(crate) inner: Inner,
+    /// The settings of the core's client, for the commands.
+    #[doc(hidden)]
+    pub config: ClientConfig,
+    pub(crate) trust: Trust,
+    pub(crate) max_message: usize,
     /// How errors name the settings for trust.
     pub(crate) hints: TrustHints,
     empty_key: bool,
     /// The error of the last setting for trust.
     trust_error: Option<String>,
-    pub(crate) rename: bool,
-    pub(crate) leave_out: bool,
-    pub(crate) resend: bool,
     /// If the channel is private.
     pub(crate) secret: Option<Secret>,
     /// Whether the key is bound to the name, so that the server has to see it (D1.7).
@@ -49,7 +49,27 @@ impl Options {
     /// Without a key, and with the certificates that the operating system trusts.
     #[must_use]
     pub fn new(name: &str, channel: &str) -> Self {
-        Inner::new(name, channel).into()
+        Self {
+            config: ClientConfig {
+                keep_alive: true,
+                resend_after_crash: true,
+                await_stored: true,
+                ..ClientConfig::new(name, channel)
+            },
+            trust: Trust::System,
+            max_message: 64 << 20,
+            hints: TrustHints::LIBRARY,
+            empty_key: false,
+            trust_error: None,
+            secret: None,
+            is_bound: false,
+            name_from_key: false,
+            history: HistoryOptions::default(),
+            cursor: None,
+            deletions: false,
+            device: None,
+            person: None,
+        }
     }
 
     /// The channel, key, name and pin of a link, such as `mles invite` prints. The link is also the address to connect to.
@@ -81,8 +101,8 @@ impl Options {
         };
         let is_bound = link.bound_name().is_some();
         let mut options = options.rename_if_taken(is_bound).key_is_bound(is_bound);
-        options.inner.trust = link.trust().map_err(invalid)?;
-        options.inner.config.key = link.key;
+        options.trust = link.trust().map_err(invalid)?;
+        options.config.key = link.key;
         Ok(options)
     }
 
@@ -112,7 +132,7 @@ impl Options {
     #[doc(hidden)]
     #[must_use]
     pub fn secret(mut self, secret: Secret) -> Self {
-        self.inner.config.channel = secret.channel();
+        self.config.channel = secret.channel();
         self.secret = Some(secret);
         self
     }
@@ -139,8 +159,8 @@ impl Options {
     /// The key that the server shares with its clients.
     #[must_use]
     pub fn key(mut self, key: impl AsRef<[u8]>) -> Self {
-        self.inner.config.key = Key::new(key.as_ref());
-        self.empty_key = self.inner.config.key.is_none();
+        self.config.key = Key::new(key.as_ref());
+        self.empty_key = self.config.key.is_none();
         self
     }
 
@@ -148,7 +168,7 @@ impl Options {
     /// [`Error::Refused`].
     #[must_use]
     pub fn rename_if_taken(mut self, rename: bool) -> Self {
-        self.rename = rename;
+        self.config.rename_if_taken = rename;
         self
     }
 
@@ -175,7 +195,7 @@ impl Options {
     /// ends with [`Error::Refused`].
     #[must_use]
     pub fn leave_out_too_big(mut self, leave_out: bool) -> Self {
-        self.leave_out = leave_out;
+        self.config.skip_too_big = leave_out;
         self
     }
 
@@ -185,7 +205,8 @@ impl Options {
     /// [`Error::NotStored`](crate::Error::NotStored). Default: yes.
     #[must_use]
     pub fn resend_after_crash(mut self, resend: bool) -> Self {
-        self.resend = resend;
+        self.config.resend_after_crash = resend;
+        self.config.await_stored = resend;
         self
     }
 
@@ -209,21 +230,21 @@ impl Options {
     }
 
     fn trust_if_valid(mut self, trust: Result<Trust, String>) -> Self {
-        self.trust_error = trust.map(|trust| self.inner.trust = trust).err();
+        self.trust_error = trust.map(|trust| self.trust = trust).err();
         self
     }
 
     /// Whether to retry if the first connection fails. Default: no, so that a wrong address is reported.
     #[must_use]
     pub fn retry(mut self, retry: bool) -> Self {
-        self.inner.config.patient = retry;
+        self.config.patient = retry;
         self
     }
 
     /// Whether to receive messages. Default: yes. A client that does not receive asks the server for no history.
     #[must_use]
     pub fn receive(mut self, receive: bool) -> Self {
-        self.inner.receive = receive;
+        self.history.send_only = !receive;
         self
     }
 
@@ -268,7 +289,7 @@ impl Options {
     /// The largest message to receive, in bytes. Larger ones are skipped. Default: 64 MiB.
     #[must_use]
     pub fn max_message(mut self, bytes: usize) -> Self {
-        self.inner.max_message = bytes;
+        self.max_message = bytes;
         self
     }
 
@@ -282,27 +303,29 @@ impl Options {
 
     /// The query for the key's name, if the client needs it (A12.1).
     pub(crate) fn query(&self) -> Option<Frame> {
-        let config = &self.inner.config;
+        let config = &self.config;
         let asks = !self.is_bound && (self.name_from_key || self.secret.is_some());
         let key = config.key.as_ref().filter(|_| asks)?;
         Some(compose_query(&config.channel, key))
     }
 
-    pub(crate) fn history(&self) -> Result<HistoryOptions, Error> {
-        let mut history = self.history.clone();
-        history.send_only = !self.inner.receive;
-        match &history.position {
-            Some(position) if position.channel() != &*self.inner.config.channel => {
-                let why =
-                    "the position belongs to another channel: store one position for each channel";
-                Err(Error::Invalid(why.to_owned()))
-            }
-            Some(_) | None => Ok(history),
+    /// The complete settings of the core's client.
+    pub(crate) fn client_config(&self) -> Result<ClientConfig, Error> {
+        let position = self.history.position.as_ref();
+        if position.is_some_and(|position| position.channel() != &*self.config.channel) {
+            let why =
+                "the position belongs to another channel: store one position for each channel";
+            return Err(Error::Invalid(why.to_owned()));
         }
+        Ok(ClientConfig {
+            history: Some(self.history.clone()),
+            device: self.device_fields()?,
+            ..self.config.clone()
+        })
     }
 
     /// The header fields for several devices, if the client uses them.
-    pub(crate) fn device_fields(&self) -> Result<Option<Device>, Error> {
+    fn device_fields(&self) -> Result<Option<Device>, Error> {
         let given = self.person.as_ref().map(Key::as_bytes);
         let given = given.map(|it| String::from_utf8_lossy(it).into_owned());
         let person = given.or_else(|| self.secret.as_ref().map(Secret::person)); // Y1.8
@@ -313,40 +336,17 @@ impl Options {
     }
 
     /// `link` is the address to connect to.
-    pub(crate) fn check(mut self, link: &Link) -> Result<Inner, Error> {
+    pub(crate) fn check(mut self, link: &Link) -> Result<Self, Error> {
         let linked = link.trust().map_err(|why| Error::Invalid(why.to_owned()))?;
-        if self.inner.trust == Trust::System {
-            self.inner.trust = linked;
+        if self.trust == Trust::System {
+            self.trust = linked;
         }
 
         let empty = "the key is empty: give the server's key, or none";
         let empty = self.empty_key.then(|| empty.to_owned());
-        match empty.or(self.trust_error) {
+        match empty.or(self.trust_error.take()) {
             Some(error) => Err(Error::Invalid(error)),
-            None => Ok(self.inner),
-        }
-    }
-}
-
-#[doc(hidden)]
-impl From<Inner> for Options {
-    fn from(inner: Inner) -> Self {
-        Self {
-            inner,
-            hints: TrustHints::LIBRARY,
-            empty_key: false,
-            trust_error: None,
-            rename: false,
-            leave_out: false,
-            resend: true,
-            secret: None,
-            is_bound: false,
-            name_from_key: false,
-            history: HistoryOptions::default(),
-            cursor: None,
-            deletions: false,
-            device: None,
-            person: None,
+            None => Ok(self),
         }
     }
 }

@@ -3,13 +3,14 @@
 use std::sync::{Arc, Mutex};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use mles_common::client::link::Link;
-use mles_common::client::private::{Irregularities, Member, sealed_size};
 use mles_common::io::random;
 use mles_common::io::thread::lock;
+use mles_common::link::Link;
+use mles_common::private::{Irregularities, Member, sealed_size};
+use mles_sansio::client::Delivery;
 
 use crate::inbox::Report;
-use crate::{Delivery, Envelope, Error, Event, Frame, Name, Options};
+use crate::{Envelope, Error, Event, Frame, Name, Options, Update};
 
 /// What the user can ask.
 pub(crate) struct Private {
@@ -40,12 +41,12 @@ impl Sealer {
         };
         let mut session = [0; 8];
         random::fill(&mut session).map_err(|error| Error::System(error.to_string()))?;
-        let (name, max_message) = (options.inner.config.uid.clone(), options.inner.max_message);
+        let (name, max_message) = (options.config.uid.clone(), options.max_message);
         let member = Member::new(secret, name.clone(), session).map_err(Error::Invalid)?;
         if !options.is_bound {
-            options.inner.config.uid = member.uid();
+            options.config.uid = member.uid();
         }
-        options.inner.max_message = sealed_size(max_message);
+        options.max_message = sealed_size(max_message);
         let irregularities = Mutex::default();
         let shared = Arc::new(Private {
             name,
@@ -62,21 +63,22 @@ impl Sealer {
         self.member.seal(frame, clock())
     }
 
-    /// Adds the events for a frame from the server.
+    /// Decrypts a frame from the server. If messages are missing before it, `reports` gets a gap.
     pub(crate) fn open(
         &mut self,
         delivery: &Delivery,
         outer: Option<Envelope>,
-        events: &mut Vec<Report>,
-    ) {
+        reports: &mut Vec<Report>,
+    ) -> Option<(Delivery, Option<Envelope>)> {
         let opened = self.member.open(delivery, outer, clock());
         let noticed = self.member.irregularities();
         let before = std::mem::replace(&mut *lock(&self.shared.irregularities), noticed);
         if noticed.missing > before.missing {
-            events.push(Report::event(Event::Resumed { gap_possible: true }, None));
+            reports.push(Report::Update(Update::Status(Event::Resumed {
+                gap_possible: true,
+            })));
         }
-        let opened = opened.filter(|(it, _)| it.frame.payload.len() <= self.max_message);
-        events.extend(opened.map(|(it, envelope)| Report::event(Event::Received(it), envelope)));
+        opened.filter(|(it, _)| it.frame.payload.len() <= self.max_message)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::{DialError, DialFailure, connect, wait};
+use mles_common::dial::{DialError, DialFailure, connect, wait};
 use mles_common::websocket::Incoming;
 use mles_sansio::access::Denial;
 use mles_sansio::internal::described_name;

@@ -6,13 +6,14 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::LINGER;
-use mles_common::client::dial::{DialError, DialFailure, wait};
+use mles_common::dial::{DialError, DialFailure, wait};
 use mles_common::http::{UpgradeRequest, UpgradeResponse};
 use mles_common::internal::limit_unacknowledged;
 use mles_common::io::address::Address;
 use mles_common::io::socket::interest;
+use mles_common::link::Link;
 use mles_common::tls::client_trust::TrustHints;
+use mles_common::tls::client_trust::client_config;
 use mles_common::websocket::{
     ControlPayload, Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping, put_pong,
 };
@@ -22,6 +23,10 @@ use rustix::event::{PollFd, PollFlags};
 use rustls::{ClientConfig, ClientConnection};
 
 use crate::driver::spawn;
+use crate::{Error, Options};
+
+/// Time for the other end to receive the answer to its close frame.
+const LINGER: Duration = Duration::from_secs(2);
 
 /// The server of a client.
 pub(crate) struct Target {
@@ -32,6 +37,15 @@ pub(crate) struct Target {
 }
 
 impl Target {
+    pub(crate) fn new(link: &Link, options: &Options) -> Result<Self, Error> {
+        Ok(Self {
+            address: Address::parse_typed(&link.address).map_err(Error::Invalid)?,
+            tls: client_config(&options.trust, options.hints).map_err(Error::Invalid)?,
+            hints: options.hints,
+            max_message: options.max_message,
+        })
+    }
+
     /// The largest message with its envelope. A longer frame may be truncated.
     pub(crate) fn max_frame(&self) -> usize {
         self.max_message.saturating_add(ENVELOPE_MAX)

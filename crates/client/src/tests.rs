@@ -14,13 +14,12 @@ use tungstenite::protocol::CloseFrame;
 use tungstenite::protocol::frame::coding::CloseCode;
 use tungstenite::{Message, WebSocket};
 
-use mles_common::client::EVENTS;
 use mles_common::io::address::Address;
 use mles_common::io::thread::lock;
 
 use crate::blocking::Client;
-use crate::mailbox::PATIENCE;
-use crate::{End, Error, Event, Frame, Kind, Options, Trust};
+use crate::mailbox::{EVENTS, PATIENCE};
+use crate::{End, Error, Event, Frame, Kind, Options, Trust, Update};
 
 mod connections;
 mod history;
@@ -151,9 +150,9 @@ fn close(code: u16) -> CloseFrame {
 fn received(client: &Client) -> Frame {
     let deadline = Instant::now() + DEADLINE;
     loop {
-        match client.next_until(deadline) {
-            Ok(Some(Event::Received(delivery))) => return delivery.frame,
-            Ok(Some(Event::Ended { why, .. })) => panic!("{why}"),
+        match client.next_update_until(deadline) {
+            Ok(Some(Update::Message(message))) => return message.frame,
+            Ok(Some(Update::Status(Event::Ended { why, .. }))) => panic!("{why}"),
             Ok(Some(_)) => {}
             other => panic!("{other:?}"),
         }
@@ -165,8 +164,8 @@ fn received(client: &Client) -> Frame {
 fn ended(client: &Client) -> End {
     let deadline = Instant::now() + DEADLINE;
     loop {
-        match client.next_until(deadline) {
-            Ok(Some(Event::Ended { end, .. })) => return end,
+        match client.next_update_until(deadline) {
+            Ok(Some(Update::Status(Event::Ended { end, .. }))) => return end,
             Ok(Some(_)) => {}
             other => panic!("{other:?}"),
         }

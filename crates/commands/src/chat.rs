@@ -6,12 +6,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use jiff::Zoned;
-use mles_client::Envelope;
-use mles_common::client::{Event, Options, chat};
+use mles_client::{Cause, Envelope, Event, Join, Message, MessageAge, Options, Update};
+use mles_common::chat;
 use mles_common::io::units::rough_size;
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
-use mles_sansio::client::{Age, Delivery, End};
+use mles_sansio::client::End;
 use mles_sansio::{Frame, Kind, Name};
 use mles_server::config::CommandConfig;
 
@@ -50,9 +50,14 @@ pub(crate) fn run(
         }
         let mut step = Continue(());
         match program_event {
-            Some(ProgramEvent::Client(event, envelope, _)) => {
-                missing_secret.check(&event)?;
-                step = chat.event(event, envelope, &name);
+            Some(ProgramEvent::Client(Update::NotStored(_), _)) => {
+                if let Some(warning) = program.take_storage_warning(client.not_stored()) {
+                    chat.note(&format!("{warning}."));
+                }
+            }
+            Some(ProgramEvent::Client(update, _)) => {
+                missing_secret.check(&update)?;
+                step = chat.update(update, &name);
             }
             Some(ProgramEvent::Typed(line)) => match chat.typed(&line, &name) {
                 TypedCommand::Send(frame) => {
@@ -61,11 +66,6 @@ pub(crate) fn run(
                 TypedCommand::Quit => client.finish(),
                 TypedCommand::Nothing => {}
             },
-            Some(ProgramEvent::NotStored) => {
-                if let Some(warning) = program.take_storage_warning(client.not_stored()) {
-                    chat.note(&format!("{warning}."));
-                }
-            }
             Some(ProgramEvent::InputEnded(_)) => client.finish(),
             Some(ProgramEvent::Interrupted) => {
                 program.leave();
@@ -124,7 +124,7 @@ struct Chat {
     /// Number of sent messages.
     sent: u64,
     /// The current connection error.
-    down: Option<String>,
+    down: Option<Cause>,
     /// What is to be printed.
     lines: Vec<String>,
 }
@@ -140,30 +140,33 @@ impl Chat {
         }
     }
 
-    /// Handles an event of the client, whose current name is `name`.
-    fn event(&mut self, event: Event, envelope: Option<Envelope>, name: &Name) -> Step {
+    /// Handles an update of the client, whose current name is `name`.
+    fn update(&mut self, update: Update, name: &Name) -> Step {
         self.history.names.add(name);
         self.name.clone_from(name);
-        let mut events = self.history.pass(event, envelope).into_iter();
-        events.try_for_each(|(event, envelope)| self.handle(event, envelope.as_ref(), name))
+        for update in self.history.pass(update) {
+            match update {
+                Update::Message(message) => self.print(&message),
+                Update::Joined(join) => self.print_join(&join),
+                Update::Status(event) => self.handle(event, name)?,
+                Update::Deleted(_) | Update::NotStored(_) | _ => {}
+            }
+        }
+        Continue(())
     }
 
-    fn handle(&mut self, event: Event, envelope: Option<&Envelope>, name: &Name) -> Step {
+    fn handle(&mut self, event: Event, name: &Name) -> Step {
         match event {
-            // Another device of the user has joined.
-            Event::Received(it) if it.age == Age::Live && it.joined.as_ref() == Some(name) => {}
-            Event::Received(delivery) => self.print(&delivery, envelope),
             Event::Connected => {
                 if self.down.take().is_some() {
                     self.note("Connected again.");
                 }
             }
             Event::Waiting { why } => {
-                let cause = why.split("; trying again").next().unwrap_or_default();
-                let cause = show::one_line(cause);
-                if self.down.as_ref() != Some(&cause) {
+                if self.down.as_ref() != Some(&why.cause) {
+                    let cause = show::one_line(&why.cause.to_string());
                     self.note(&format!("Not connected: {cause}. Trying again …"));
-                    self.down = Some(cause);
+                    self.down = Some(why.cause);
                 }
             }
             Event::Resumed { gap_possible } => {
@@ -187,7 +190,9 @@ impl Chat {
                     // The last messages may be unconfirmed, which does not matter at a terminal.
                     End::Done | End::Assumed { .. } => Ok(ExitCode::SUCCESS),
                     End::NotStored { .. } => Ok(crate::code(end, &why)),
-                    End::Unproved { .. } | End::Refused { .. } | End::Unreachable => Err(why),
+                    End::Unproved { .. } | End::Refused { .. } | End::Unreachable => {
+                        Err(why.to_string())
+                    }
                 });
             }
         }
@@ -195,10 +200,10 @@ impl Chat {
     }
 
     /// When a message was sent, with the date unless that is today. Without an envelope, only live ones have a time.
-    fn time_of(&self, age: Age, envelope: Option<&Envelope>) -> Option<String> {
+    fn time_of(&self, age: MessageAge, envelope: Option<&Envelope>) -> Option<String> {
         let time = match envelope {
             Some(envelope) => show::timestamp(envelope.ts)?.to_zoned(self.now.time_zone().clone()),
-            None if age == Age::Live => self.now.clone(),
+            None if age == MessageAge::Live => self.now.clone(),
             None => return None,
         };
         let is_today = time.date() == self.now.date();
@@ -206,22 +211,40 @@ impl Chat {
         Some(time.strftime(format).to_string())
     }
 
-    fn print(&mut self, delivery: &Delivery, envelope: Option<&Envelope>) {
-        let live = delivery.age == Age::Live;
-        let time = self.time_of(delivery.age, envelope);
-        let time = time.map_or(String::new(), |time| self.dim(&time) + " ");
-        if let Some(name) = &delivery.joined {
-            self.meet(name);
-            // Names with @ belong to programs. A reconnect is not printed either.
-            if live && !name.contains('@') && self.silent.insert(name.clone()) {
-                let text = format!("{} joined", show::name(name));
-                self.lines.push(format!("{time}{}", self.dim(&text)));
-            }
-            return;
+    /// The start of a line: the time and a space, if the time is known.
+    fn time_prefix(&self, age: MessageAge, envelope: Option<&Envelope>) -> String {
+        let time = self.time_of(age, envelope);
+        time.map_or(String::new(), |time| self.dim(&time) + " ")
+    }
+
+    fn print_join(
+        &mut self,
+        Join {
+            name,
+            age,
+            envelope,
+            ..
+        }: &Join,
+    ) {
+        let live = *age == MessageAge::Live;
+        if live && *name == self.name {
+            return; // Another device of the user has joined.
         }
-        let (name, text) = match delivery.frame.kind {
-            Kind::Text => self.text(&String::from_utf8_lossy(&delivery.frame.payload), envelope),
-            Kind::Binary => self.binary(&delivery.frame, envelope),
+        self.meet(name);
+        // Names with @ belong to programs. A reconnect is not printed either.
+        if live && !name.contains('@') && self.silent.insert(name.clone()) {
+            let time = self.time_prefix(*age, envelope.as_ref());
+            let text = format!("{} joined", show::name(name));
+            self.lines.push(format!("{time}{}", self.dim(&text)));
+        }
+    }
+
+    fn print(&mut self, message: &Message) {
+        let (frame, envelope) = (&message.frame, message.envelope.as_ref());
+        let time = self.time_prefix(message.age, envelope);
+        let (name, text) = match frame.kind {
+            Kind::Text => self.text(&String::from_utf8_lossy(&frame.payload), envelope),
+            Kind::Binary => self.binary(frame, envelope),
         };
         let name = match envelope.filter(|_| self.named) {
             None => name,

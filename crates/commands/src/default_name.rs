@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use mles_common::client::chat;
+use mles_common::chat;
 
 /// The user's name.
 pub(crate) fn person() -> String {

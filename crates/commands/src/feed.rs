@@ -8,9 +8,8 @@ use std::time::Instant;
 
 use mles_client::feed::{Feed, Update};
 use mles_client::{Error, Message, MessageAge};
-use mles_common::client::{Event, Options};
+use mles_client::{Event, Options};
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_common::tls::client_trust::TrustHints;
 use mles_connection::internal::Line;
 use mles_connection::json;
 use mles_server::config::{CommandConfig, Format, Subscription};
@@ -26,16 +25,13 @@ type Input = Option<Result<Update, Error>>;
 
 pub(crate) fn run(
     config: &CommandConfig,
-    options: Options,
+    mut options: Options,
     wanted: Subscription,
 ) -> Result<ExitCode, String> {
     let patterns = config.feed.iter().flat_map(|list| list.patterns());
     if let Some(warning) = wildcard_warning(patterns.map(text_of)) {
         say(&format!("warning: --feed: {warning}"));
     }
-    let mut options = mles_client::Options::from(options)
-        .hints(TrustHints::COMMAND_LINE)
-        .name_from_key(config.uid.is_none());
     if let Some(last) = config.last.or(wanted.live.then_some(0)) {
         options = options.last(last);
     }
@@ -157,12 +153,17 @@ fn json_line(update: &Update) -> Option<String> {
     match update {
         Update::Message {
             channel,
-            message: Message { frame, age, .. },
-            envelope,
+            message:
+                Message {
+                    frame,
+                    age,
+                    envelope,
+                    ..
+                },
             cursor,
             ..
         } => {
-            let mut message = Line::of_feed(channel, *cursor, envelope, frame.kind);
+            let mut message = Line::of_feed(channel, *cursor, envelope.as_ref()?, frame.kind);
             message.is_replay = *age != MessageAge::Live;
             line = message.compose(&frame.payload);
         }

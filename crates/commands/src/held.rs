@@ -1,41 +1,40 @@
 //! History is held back until all names in it are known: one may be announced after its messages.
 
-use mles_client::Envelope;
-use mles_common::client::Event;
-use mles_common::client::chat::Names;
-use mles_sansio::client::Age;
+use mles_client::{Event, MessageAge, Update};
+use mles_common::chat::Names;
 
 /// The names on a channel, and the history that waits for them.
 #[derive(Debug, Default)]
 pub(crate) struct HeldHistory {
     pub(crate) names: Names,
-    events: Vec<(Event, Option<Envelope>)>,
-    /// Bytes of the events.
+    updates: Vec<Update>,
+    /// Bytes of the updates.
     size: usize,
 }
 
 impl HeldHistory {
-    /// The events to handle now, in order.
-    pub(crate) fn pass(
-        &mut self,
-        event: Event,
-        envelope: Option<Envelope>,
-    ) -> Vec<(Event, Option<Envelope>)> {
-        if let Event::Received(delivery) = &event {
-            delivery.joined.iter().for_each(|it| self.names.add(it));
-            self.size += size_of::<(Event, Option<Envelope>)>() + delivery.frame.payload.len();
-            if delivery.age == Age::History && self.size <= HELD_MAX {
-                self.events.push((event, envelope));
-                return Vec::new();
+    /// The updates to handle now, in order.
+    pub(crate) fn pass(&mut self, update: Update) -> Vec<Update> {
+        self.size += size_of::<Update>();
+        let age = match &update {
+            Update::Message(message) => {
+                self.size += message.frame.payload.len();
+                message.age
             }
-        }
-        if event == Event::Connected {
-            return vec![(event, None)];
+            Update::Joined(join) => {
+                self.names.add(&join.name);
+                join.age
+            }
+            Update::Status(Event::Connected) | Update::NotStored(_) => return vec![update],
+            Update::Status(_) | Update::Deleted(_) | _ => MessageAge::Live,
+        };
+
+        self.updates.push(update);
+        if age != MessageAge::Live && self.size <= HELD_MAX {
+            return Vec::new();
         }
         self.size = 0;
-        let mut events = std::mem::take(&mut self.events);
-        events.push((event, envelope));
-        events
+        std::mem::take(&mut self.updates)
     }
 }
 

@@ -187,7 +187,15 @@ mod tests {
                 frame,
             };
             let sent = Sent::parse("00000000000000ab.3");
-            line("c", &Record { entry, sent }).contains("sent")
+            line(
+                "c",
+                &Record {
+                    entry,
+                    sent,
+                    stamp: 0,
+                },
+            )
+            .contains("sent")
         };
         assert!(has_sent(Frame::text("hi")));
         assert!(!has_sent(announcement("ann", "c")));

@@ -5,8 +5,8 @@ use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
-use mles_common::client::chat::strip_name;
-use mles_common::client::secret::{could_be_private, looks_sealed};
+use mles_common::chat::strip_name;
+use mles_common::secret::{could_be_private, looks_sealed};
 use mles_sansio::{Entry, Kind};
 use mles_server::history::contents::export;
 use mles_server::internal::at_destination;

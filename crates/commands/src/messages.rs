@@ -5,7 +5,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::string::FromUtf8Error;
 
-use mles_common::client::{Options, chat};
+use mles_client::Options;
+use mles_common::chat;
 use mles_common::io::text::refuse_utf16;
 use mles_sansio::alert::Fields;
 use mles_sansio::{Frame, Name};
@@ -22,7 +23,6 @@ pub(crate) fn prepare(
     options: &mut Options,
     source: &PublishInput,
 ) -> Result<Option<Vec<u8>>, String> {
-    options.receive = false;
     // Confirms messages quickly: a pipe may have any number of lines.
     options.config.checkpoint = true;
     let payload = match source {

@@ -1,9 +1,8 @@
 //! Keeps `talk` from writing plain text to a private channel whose secret it lacks (Y4.3).
 
-use mles_common::client::secret::{could_be_private, looks_sealed};
-use mles_common::client::{Event, Options};
+use mles_client::{Event, MessageAge, Options, Update};
+use mles_common::secret::{could_be_private, looks_sealed};
 use mles_sansio::Kind;
-use mles_sansio::client::Age;
 use mles_server::config::CommandConfig;
 
 /// Examines the replay of a channel whose name could be that of a private one.
@@ -20,12 +19,13 @@ impl MissingSecret {
 
     /// # Errors
     /// The replay has a sealed message.
-    pub(crate) fn check(&mut self, event: &Event) -> Result<(), String> {
-        self.is_possible &= !matches!(event, Event::CaughtUp { .. });
-        if let Event::Received(it) = event
+    pub(crate) fn check(&mut self, update: &Update) -> Result<(), String> {
+        self.is_possible &= !matches!(update, Update::Status(Event::CaughtUp { .. }));
+        if let Update::Message(message) = update
             && self.is_possible
-            && (it.age, it.frame.kind) == (Age::History, Kind::Binary)
-            && looks_sealed(&it.frame.payload)
+            && message.age != MessageAge::Live
+            && message.frame.kind == Kind::Binary
+            && looks_sealed(&message.frame.payload)
         {
             return Err(
                 "this is a private channel: join it with the link that contains its secret"

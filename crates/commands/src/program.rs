@@ -6,13 +6,10 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
-use mles_client::internal::{next_event, storage};
-use mles_client::{Envelope, Irregularities, Position};
-use mles_common::client::{Event, Options};
+use mles_client::internal::progress;
+use mles_client::{Cause, Event, Irregularities, Options, Position, Update};
 use mles_common::io::random;
 use mles_common::io::thread;
-use mles_common::tls::client_trust::TrustHints;
-use mles_sansio::access::Denial;
 use mles_sansio::client::End;
 use mles_server::config::{CommandConfig, PublishInput, Task};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -20,11 +17,10 @@ use signal_hook::iterator::Signals;
 
 use crate::{code, say};
 
+#[expect(clippy::large_enum_variant, reason = "nearly every event is an update")]
 pub(crate) enum ProgramEvent {
-    /// An event of the client. With `--state-file`, the position after it follows.
-    Client(Event, Option<Envelope>, Option<Box<Position>>),
-    /// Messages were delivered, but may not be stored.
-    NotStored,
+    /// An update of the client. With `--state-file`, the position after it follows.
+    Client(Update, Option<Box<Position>>),
     /// SIGINT, SIGTERM or Ctrl-C.
     Interrupted,
     /// A line that was typed, or several pasted ones.
@@ -68,13 +64,11 @@ impl Program {
         // Of many messages, those that are too big for the server are omitted instead of ending the client.
         let is_single =
             matches!(&config.task, Task::Pub(task) if task.source != PublishInput::Lines);
-        let mut options = mles_client::Options::from(options)
-            .hints(TrustHints::COMMAND_LINE)
+        let mut options = options
             .rename_if_taken(
                 config.uid.is_none() || config.uid.as_deref() == config.link.bound_name(),
             )
             .key_is_bound(config.uid.is_some() && config.uid.as_deref() == config.link.bound_name())
-            .name_from_key(config.uid.is_none())
             .leave_out_too_big(!is_single)
             .resume(position);
         // A script that uses `pub` or `sub` may rely on 4002 to run only once.
@@ -103,26 +97,20 @@ impl Program {
             noted: Cell::default(),
             warned: Cell::default(),
         };
-        // If the queue is gone, so is the program.
         let is_invited = config.link.key.is_some();
+        // If the queue is gone, so is the program.
         program.spawn(move |client, events| {
-            let not_stored = || _ = events.send(ProgramEvent::NotStored);
-            while let Some((mut event, envelope)) = next_event(client, not_stored) {
-                if let Event::Ended {
-                    end: End::Refused { code: 4001 },
-                    why,
-                } = &mut event
+            while let Some(mut update) = client.next_update() {
+                if let Update::Status(Event::Ended {
+                    why: why @ Cause::WrongKey { .. },
+                    ..
+                }) = &mut update
                     && is_invited
-                    && !Denial::is_reason(why)
                 {
-                    *why = UNKNOWN_KEY.to_owned();
+                    *why = Cause::UnknownInvitation;
                 }
                 let position = has_state_file.then(|| client.position()).flatten();
-                let _ = events.send(ProgramEvent::Client(
-                    event,
-                    envelope,
-                    position.map(Box::new),
-                ));
+                let _ = events.send(ProgramEvent::Client(update, position.map(Box::new)));
             }
         })?;
         // Without a handler, they end the program, too.
@@ -153,7 +141,7 @@ impl Program {
             None => self.receiver.recv().ok(),
         };
         // The command's error replaces the warning.
-        if let Some(ProgramEvent::Client(Event::Ended { end, .. }, ..)) = &event
+        if let Some(ProgramEvent::Client(Update::Status(Event::Ended { end, .. }), _)) = &event
             && let End::NotStored { messages } = end
         {
             self.warned.set(*messages);
@@ -202,8 +190,9 @@ impl Program {
     /// Number of delivered messages that may not be stored. After a timeout or an interruption, this includes those
     /// whose reports the client still awaits.
     fn unstored(&self) -> u64 {
-        let storage = storage(&self.client);
-        storage.not_stored + storage.awaited.end - storage.awaited.start
+        progress(&self.client, |progress| {
+            progress.not_stored + progress.awaiting_storage.end - progress.awaiting_storage.start
+        })
     }
 
     /// The end of a command that stops waiting after the server has accepted all messages.
@@ -218,14 +207,14 @@ impl Program {
 
     /// Whether a server with storage reports has accepted all `given` messages.
     pub(crate) fn has_delivered(&self, given: u64) -> bool {
-        given > 0 && storage(&self.client).awaited.end >= given
+        given > 0 && progress(&self.client, |progress| progress.awaiting_storage.end) >= given
     }
 
     /// Number of messages that are confirmed, or lack only a storage report.
     pub(crate) fn accepted(&self) -> u64 {
-        self.client
-            .confirmed()
-            .max(storage(&self.client).awaited.end)
+        progress(&self.client, |progress| {
+            progress.confirmed.max(progress.awaiting_storage.end)
+        })
     }
 
     /// Leaves the channel, with a timeout. Returns whether the user has interrupted the program meanwhile.
@@ -234,7 +223,10 @@ impl Program {
         let deadline = Some(Instant::now() + LEAVE_TIMEOUT);
         let mut is_interrupted = false;
         while let Some(event) = self.next(deadline)
-            && !matches!(event, ProgramEvent::Client(Event::Ended { .. }, ..))
+            && !matches!(
+                event,
+                ProgramEvent::Client(Update::Status(Event::Ended { .. }), _)
+            )
         {
             is_interrupted |= matches!(event, ProgramEvent::Interrupted);
         }
@@ -246,7 +238,7 @@ impl Program {
         let what = match given.saturating_sub(self.accepted()) {
             0 => {
                 let end = self.end_without_waiting();
-                return code(end, &end.to_string());
+                return code(end, &Cause::Ended(end));
             }
             1 => "message".to_owned(),
             messages => format!("{messages} messages"),
@@ -261,9 +253,6 @@ fn warn(warning: Option<String>) {
         say(&format!("warning: {warning}"));
     }
 }
-
-const UNKNOWN_KEY: &str =
-    "this key is unknown to the server: copy all of the link, or ask for a new invitation (4001)";
 
 /// Time to leave the channel after an interruption.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::Client;
-use mles_client::internal::uploaded_at;
-use mles_common::client::private::sealed_size;
-use mles_common::client::{Event, Options};
+use mles_client::internal::progress;
+use mles_client::{Cause, Event, Options, Update};
 use mles_common::io::thread::lock;
+use mles_common::private::sealed_size;
 use mles_sansio::client::End;
 use mles_sansio::{Frame, Name};
 use mles_server::config::{CommandConfig, Publication, PublishInput};
@@ -47,7 +47,7 @@ pub(crate) fn run(
     }
     // Without this limit, the jobs of a timer would pile up during a block.
     let waits_for_block = message.is_none() || options.config.patient;
-    let program = Program::start(config, options)?;
+    let program = Program::start(config, options.receive(false))?;
     let client = &program.client;
     let mut publish = Publish::new(&config.url, task.timeout);
     if awaits_name && message.is_some() {
@@ -70,7 +70,7 @@ pub(crate) fn run(
         let event = program.next(publish.deadline());
         let (given, accepted) = (lock(&source).given, program.accepted());
         match event {
-            Some(ProgramEvent::Client(event, ..)) => {
+            Some(ProgramEvent::Client(Update::Status(event), _)) => {
                 let mut source = lock(&source);
                 if event == Event::Connected && std::mem::take(&mut awaits_name) {
                     let name = client.name();
@@ -96,15 +96,19 @@ pub(crate) fn run(
                 return Ok(program.interrupted_exit(lock(&source).given));
             }
             // After the end of the input, the error follows soon.
-            Some(ProgramEvent::NotStored) if publish.input.is_none() => program.warn_not_stored(),
-            Some(ProgramEvent::Typed(_) | ProgramEvent::NotStored) => {}
+            Some(ProgramEvent::Client(Update::NotStored(_), _)) if publish.input.is_none() => {
+                program.warn_not_stored()
+            }
+            Some(ProgramEvent::Typed(_) | ProgramEvent::Client(..)) => {}
             None if publish.input.is_some() && program.has_delivered(given) => {
                 let mut source = lock(&source);
                 source.left_out(&client.take_left_out());
                 let end = program.end_without_waiting();
-                return publish.ended(end, &end.to_string(), source.outcome());
+                return publish.ended(end, &Cause::Ended(end), source.outcome());
             }
-            None => match uploaded_at(client).filter(|at| *at > publish.since) {
+            None => match progress(client, |progress| progress.uploaded_at)
+                .filter(|at| *at > publish.since)
+            {
                 Some(at) => publish.since = at,
                 None => return Ok(publish.gave_up(given, accepted)),
             },
@@ -185,7 +189,7 @@ impl Publish {
     }
 
     /// The exit code at the end of the client. `outcome` says whether all lines were sent.
-    fn ended(self, end: End, why: &str, outcome: Result<(), String>) -> Result<ExitCode, String> {
+    fn ended(self, end: End, why: &Cause, outcome: Result<(), String>) -> Result<ExitCode, String> {
         let code = code(end, why);
         match self.input.unwrap_or(Ok(())).and(outcome) {
             // An error of the input is the cause of what follows from it.
@@ -229,7 +233,7 @@ mod tests {
         let ended = |end, mistake: Option<&str>| {
             let mut publish = Publish::new("wss://h", None);
             publish.input_ended(mistake.map_or(Ok(()), |line| Err(line.to_owned())));
-            publish.ended(end, "", Ok(()))
+            publish.ended(end, &Cause::Ended(end), Ok(()))
         };
         assert_eq!(ended(End::Done, None), Ok(ExitCode::SUCCESS));
         assert_eq!(ended(End::Done, Some("x")), Err("x".to_owned()));
@@ -244,7 +248,7 @@ mod tests {
     #[test]
     fn when_it_gives_up() {
         let connected = Event::Connected;
-        let waiting = Event::Waiting { why: String::new() };
+        let waiting = crate::tests::outage(Cause::Lost, 1);
         let mut never = Publish::new("wss://h", None);
         never.event(&waiting, 0, 0);
         assert_eq!(never.deadline(), None);

@@ -1,11 +1,10 @@
 //! Formats received messages.
 
 use jiff::Timestamp;
-use mles_client::Envelope;
-use mles_common::client::chat::{self, Names};
+use mles_client::{Envelope, Join, Message, MessageAge};
+use mles_common::chat::{self, Names};
 use mles_connection::internal::{Content, Layout, Line};
 use mles_sansio::Kind;
-use mles_sansio::client::{Age, Delivery};
 pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
 pub(crate) use mles_server::internal::without_sequence;
 
@@ -40,30 +39,33 @@ pub(crate) fn indented(text: &str) -> String {
 }
 
 /// A message as a line of JSON. With `names`, a name in front of a text has its own field.
-pub(crate) fn json(
-    delivery: &Delivery,
-    envelope: Option<&Envelope>,
-    names: Option<&Names>,
-) -> String {
-    let frame = &delivery.frame;
-    let content = match delivery.joined {
-        Some(_) => Content::Join,
-        None => Content::Payload(frame.kind),
-    };
-    let mut line = match envelope {
-        Some(envelope) => Line::of_envelope(Layout::Sub, content, envelope),
-        None => Line::new(Layout::Sub, content),
-    };
-    line.uid = delivery.joined.as_deref().or(line.uid);
-    line.seal = envelope.and_then(|envelope| envelope.seal);
-    line.is_replay = delivery.age == Age::History;
-    if let (Some(names), Content::Payload(Kind::Text)) = (names, content) {
+pub(crate) fn json(message: &Message, names: Option<&Names>) -> String {
+    let (frame, envelope) = (&message.frame, message.envelope.as_ref());
+    let mut line = json_line(Content::Payload(frame.kind), envelope, message.age);
+    if let (Some(names), Kind::Text) = (names, frame.kind) {
         let text = String::from_utf8_lossy(&frame.payload);
         let (name, text) = split_name(&text, envelope, names);
         line.name = Some(name);
         return line.compose(text.as_bytes());
     }
     line.compose(&frame.payload)
+}
+
+/// An announcement as a line of JSON.
+pub(crate) fn json_of_join(join: &Join) -> String {
+    let mut line = json_line(Content::Join, join.envelope.as_ref(), join.age);
+    line.uid = Some(&join.name);
+    line.compose(b"")
+}
+
+fn json_line(content: Content, envelope: Option<&Envelope>, age: MessageAge) -> Line<'_> {
+    let mut line = match envelope {
+        Some(envelope) => Line::of_envelope(Layout::Sub, content, envelope),
+        None => Line::new(Layout::Sub, content),
+    };
+    line.seal = envelope.and_then(|envelope| envelope.seal);
+    line.is_replay = age != MessageAge::Live;
+    line
 }
 
 /// Splits off the name in front of a text: that of its sender if the server tells it, otherwise any of `names`.
@@ -87,7 +89,17 @@ pub(crate) fn timestamp(ts: u64) -> Option<Timestamp> {
 
 #[cfg(test)]
 mod tests {
+    use mles_client::Update;
+    use mles_client::internal::received;
+
     use super::*;
+
+    fn live(text: &'static str) -> Message {
+        let Update::Message(message) = received(text.into(), None, None, MessageAge::Live) else {
+            panic!("no message");
+        };
+        message
+    }
 
     #[test]
     fn people_see_no_sequence_id() {
@@ -107,25 +119,15 @@ mod tests {
             ("alice: hi", r#""name":"alice","payload":"hi""#),
             ("bob: hi", r#""name":null,"payload":"bob: hi""#),
         ] {
-            let delivery = Delivery {
-                frame: mles_sansio::Frame::text(text),
-                age: Age::Live,
-                joined: None,
-            };
             let expected = format!(r#"{{"kind":"text",{expected},"replay":false}}"#);
-            assert_eq!(json(&delivery, None, Some(&names)), expected + "\n");
+            assert_eq!(json(&live(text), Some(&names)), expected + "\n");
         }
     }
 
     #[test]
     fn json_cannot_control_a_terminal() {
         let text = "a\u{9b}\u{202e}\u{61c}\u{7f}\u{e9}";
-        let delivery = Delivery {
-            frame: mles_sansio::Frame::text(text),
-            age: Age::Live,
-            joined: None,
-        };
-        let line = json(&delivery, None, None);
+        let line = json(&live(text), None);
         assert!(
             line.contains("a\\u009b\\u202e\\u061c\\u007f\u{e9}"),
             "{line}"

@@ -5,11 +5,8 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::process::ExitCode;
 use std::time::Instant;
 
-use mles_client::{Envelope, Name, Position};
-use mles_common::client::age::{AgeTracker, MessageAge};
-use mles_common::client::{Event, Options};
+use mles_client::{Envelope, Event, Join, Message, MessageAge, Name, Options, Position, Update};
 use mles_sansio::access::Denial;
-use mles_sansio::client::Delivery;
 use mles_server::config::{CommandConfig, Format, Subscription};
 use rustix::event::{PollFd, PollFlags, poll};
 
@@ -56,7 +53,6 @@ pub(crate) fn run(
         }
         if sub.rejoin == Rejoin::Due {
             sub.rejoin = Rejoin::Started(program.client.name());
-            sub.ages = AgeTracker::resumed();
             let is_interrupted = program.leave();
             let first = match join(config, options.clone(), sub.position()) {
                 Ok(second) => std::mem::replace(&mut program, second),
@@ -118,11 +114,12 @@ struct Subscribe<W: Write> {
     terminal: bool,
     /// `count` is what is left.
     wanted: Subscription,
-    ages: AgeTracker,
     /// If names are printed separately.
     history: Option<HeldHistory>,
     /// Whether the first replay is complete.
     has_history: bool,
+    /// Whether this run or an earlier one with the same state file has had a complete replay.
+    is_past_first_history: bool,
     /// Whether the options require the times or ids of messages.
     needs_entries: bool,
     state_file: Option<StateFile>,
@@ -151,9 +148,9 @@ impl<W: Write> Subscribe<W> {
             out: BufWriter::new(out),
             terminal,
             wanted,
-            ages: AgeTracker::default(),
             history: wanted.names.then(HeldHistory::default),
             has_history: false,
+            is_past_first_history: false,
             needs_entries: false,
             state_file: None,
             is_incomplete: false,
@@ -162,9 +159,7 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn use_state_file(&mut self, state_file: StateFile) {
-        if state_file.position().is_some() {
-            self.ages = AgeTracker::resumed();
-        }
+        self.is_past_first_history = state_file.position().is_some();
         (self.needs_entries, self.state_file) = (true, Some(state_file));
     }
 
@@ -186,19 +181,15 @@ impl<W: Write> Subscribe<W> {
             program_event = program.next(until.into_iter().chain(save_due).min());
         }
         match program_event {
-            Some(ProgramEvent::Client(Event::CaughtUp { .. }, ..))
+            Some(ProgramEvent::Client(Update::Status(Event::CaughtUp { .. }), _))
                 if !program.client.rights().may_read() =>
             {
                 Break(Err(Denial::WriteOnly.reason().to_owned()))
             }
-            Some(ProgramEvent::Client(event, envelope, None)) => self.event(event, envelope),
-            Some(ProgramEvent::Client(event, envelope, Some(position))) => {
-                self.event_at(event, envelope.as_ref(), *position)
-            }
+            Some(ProgramEvent::Client(update, None)) => self.update(update),
+            Some(ProgramEvent::Client(update, Some(position))) => self.update_at(update, *position),
             Some(ProgramEvent::Interrupted) => Break(Ok(ExitCode::SUCCESS)),
-            Some(
-                ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_) | ProgramEvent::NotStored,
-            ) => Continue(()),
+            Some(ProgramEvent::InputEnded(_) | ProgramEvent::Typed(_)) => Continue(()),
             None if save_due.is_some() => Continue(()),
             None => Break(self.timed_out()),
         }
@@ -217,15 +208,15 @@ impl<W: Write> Subscribe<W> {
         Continue(file.due())
     }
 
-    /// Handles an event, and records the position after it if its output is completely written. The history is not
+    /// Handles an update, and records the position after it if its output is completely written. The history is not
     /// held back, because a server with entries names the senders.
-    fn event_at(&mut self, event: Event, envelope: Option<&Envelope>, position: Position) -> Step {
-        if let (Some(history), Event::Received(delivery)) = (&mut self.history, &event) {
-            delivery.joined.iter().for_each(|it| history.names.add(it));
+    fn update_at(&mut self, update: Update, position: Position) -> Step {
+        if let (Some(history), Update::Joined(join)) = (&mut self.history, &update) {
+            history.names.add(&join.name);
         }
-        let is_caught_up = matches!(event, Event::CaughtUp { .. });
-        if !self.is_echo(&event) {
-            self.handle(event, envelope)?;
+        let is_caught_up = matches!(update, Update::Status(Event::CaughtUp { .. }));
+        if !self.is_echo(&update) {
+            self.handle(update)?;
         }
         self.flush()?;
 
@@ -243,23 +234,22 @@ impl<W: Write> Subscribe<W> {
         self.end_if_complete()
     }
 
-    /// Whether an event is only an effect of the second join: the own announcement, or the same gap again.
-    fn is_echo(&self, event: &Event) -> bool {
+    /// Whether an update is only an effect of the second join: the own announcement, or the same gap again.
+    fn is_echo(&self, update: &Update) -> bool {
         let Rejoin::Started(name) = &self.rejoin else {
             return false;
         };
-        let is_own =
-            matches!(event, Event::Received(delivery) if delivery.joined.as_ref() == Some(name));
-        is_own || self.is_incomplete && matches!(event, Event::Resumed { .. })
+        let is_own = matches!(update, Update::Joined(join) if join.name == *name);
+        is_own || self.is_incomplete && matches!(update, Update::Status(Event::Resumed { .. }))
     }
 
-    fn event(&mut self, event: Event, envelope: Option<Envelope>) -> Step {
-        let events = match &mut self.history {
-            Some(history) => history.pass(event, envelope),
-            None => vec![(event, envelope)],
+    fn update(&mut self, update: Update) -> Step {
+        let updates = match &mut self.history {
+            Some(history) => history.pass(update),
+            None => vec![update],
         };
-        events.into_iter().try_for_each(|(event, envelope)| {
-            self.handle(event, envelope.as_ref())?;
+        updates.into_iter().try_for_each(|update| {
+            self.handle(update)?;
             self.end_if_complete()
         })
     }
@@ -273,12 +263,22 @@ impl<W: Write> Subscribe<W> {
         Continue(())
     }
 
-    fn handle(&mut self, event: Event, envelope: Option<&Envelope>) -> Step {
-        let age = self.ages.observe(&event, envelope);
+    fn handle(&mut self, update: Update) -> Step {
+        match update {
+            Update::Message(message) => self.received(&message),
+            Update::Joined(join) => self.joined(&join),
+            Update::Status(event) => self.handle_event(event),
+            Update::Deleted(_) | Update::NotStored(_) | _ => Continue(()),
+        }
+    }
+
+    fn handle_event(&mut self, event: Event) -> Step {
         match event {
-            Event::Received(delivery) => return self.received(&delivery, envelope, age),
             Event::Ended { end, why } => return Break(Ok(code(end, &why))),
-            Event::CaughtUp { .. } => self.has_history = true,
+            Event::CaughtUp { .. } => {
+                self.has_history = true;
+                self.is_past_first_history = true;
+            }
             Event::Resumed { gap_possible } => {
                 self.is_incomplete |=
                     gap_possible && self.wanted.history && self.state_file.is_some();
@@ -289,40 +289,48 @@ impl<W: Write> Subscribe<W> {
         Continue(())
     }
 
-    fn received(
-        &mut self,
-        delivery: &Delivery,
-        envelope: Option<&Envelope>,
-        age: MessageAge,
-    ) -> Step {
-        if self.needs_entries && envelope.is_none_or(|it| it.id.number == 0) {
-            return Break(Err(NO_ENTRIES.to_owned()));
-        }
-        let counts = delivery.joined.is_none();
-        if !counts && self.wanted.format != Format::Json {
-            return Continue(());
-        }
-        if self.wanted.live && !age.is_new() {
-            // After the first history, only a stale message on a private channel is not new (D4.5).
-            if self.ages.is_caught_up() {
-                say(STALE);
+    fn received(&mut self, message: &Message) -> Step {
+        self.check_envelope(message.envelope.as_ref())?;
+        if self.is_wanted(message.age) {
+            after_write(self.write(message))?;
+            if let Some(left) = &mut self.wanted.count {
+                *left -= 1;
             }
-            return Continue(());
-        }
-        after_write(self.write(delivery, envelope))?;
-        if let Some(left) = &mut self.wanted.count {
-            *left -= u64::from(counts);
         }
         Continue(())
     }
 
-    fn write(&mut self, delivery: &Delivery, envelope: Option<&Envelope>) -> io::Result<()> {
-        let (out, payload) = (&mut self.out, &delivery.frame.payload);
+    fn joined(&mut self, join: &Join) -> Step {
+        self.check_envelope(join.envelope.as_ref())?;
+        if self.wanted.format == Format::Json && self.is_wanted(join.age) {
+            after_write(self.out.write_all(show::json_of_join(join).as_bytes()))?;
+        }
+        Continue(())
+    }
+
+    fn check_envelope(&self, envelope: Option<&Envelope>) -> Step {
+        if self.needs_entries && envelope.is_none_or(|envelope| envelope.id.number == 0) {
+            return Break(Err(NO_ENTRIES.to_owned()));
+        }
+        Continue(())
+    }
+
+    fn is_wanted(&self, age: MessageAge) -> bool {
+        let is_wanted = !self.wanted.live || age.is_new();
+        // After the first history, only a stale message on a private channel is not new (D4.5).
+        if !is_wanted && self.is_past_first_history {
+            say(STALE);
+        }
+        is_wanted
+    }
+
+    fn write(&mut self, message: &Message) -> io::Result<()> {
+        let (out, payload) = (&mut self.out, &message.frame.payload);
         match self.wanted.format {
             Format::Raw => out.write_all(payload),
             Format::Json => {
                 let names = self.history.as_ref().map(|history| &history.names);
-                out.write_all(show::json(delivery, envelope, names).as_bytes())
+                out.write_all(show::json(message, names).as_bytes())
             }
             Format::Lines if self.terminal => writeln!(out, "{}", show::text(payload)),
             Format::Lines => {

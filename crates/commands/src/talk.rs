@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_client::blocking::Client;
-use mles_common::client::{Event, Options};
+use mles_client::{Event, Join, Message, MessageAge, Options, Update};
 use mles_common::io::text::{BYTE_ORDER_MARK, refuse_utf16};
 use mles_sansio::Kind;
 use mles_sansio::access::Denial;
-use mles_sansio::client::{Age, Delivery, End};
+use mles_sansio::client::End;
 use mles_server::config::CommandConfig;
 
 use crate::input::{LONGEST, read_lines};
@@ -36,18 +36,21 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
             })?;
         }
         match program.next(None) {
-            Some(ProgramEvent::Client(event, ..)) => {
-                missing_secret.check(&event)?;
+            Some(ProgramEvent::Client(Update::NotStored(_), _)) => program.warn_not_stored(),
+            Some(ProgramEvent::Client(update, _)) => {
+                missing_secret.check(&update)?;
                 program.say_notes();
-                if event == Event::Connected && !talk.state.met {
+                if update == Update::Status(Event::Connected) && !talk.state.met {
                     let (url, name) = (&talk.state.url, program.client.name());
                     talk.state.greeting =
                         Some(format!("mles: connected to {url}, {name} on {channel}"));
                 }
-                if matches!(event, Event::CaughtUp { .. }) && !program.client.rights().may_read() {
+                if matches!(update, Update::Status(Event::CaughtUp { .. }))
+                    && !program.client.rights().may_read()
+                {
                     say(&format!("mles: {}", Denial::WriteOnly.reason()));
                 }
-                if let Break(outcome) = talk.event(event) {
+                if let Break(outcome) = talk.update(update) {
                     return outcome;
                 }
             }
@@ -56,7 +59,6 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
                 program.leave();
                 return Ok(program.interrupted_exit(given.load(Ordering::Relaxed)));
             }
-            Some(ProgramEvent::NotStored) => program.warn_not_stored(),
             Some(ProgramEvent::Typed(_)) | None => {}
         }
     }
@@ -130,12 +132,19 @@ impl<W: Write> Talk<W> {
         }
     }
 
+    fn update(&mut self, update: Update) -> Step {
+        let (age, written) = match update {
+            Update::Message(message) => (message.age, self.print(&message)),
+            Update::Joined(join) => (join.age, self.print_join(&join)),
+            Update::Status(event) => return self.event(event),
+            Update::Deleted(_) | Update::NotStored(_) | _ => return Continue(()),
+        };
+        self.history |= age != MessageAge::Live;
+        after_write(written.and_then(|()| self.out.flush()))
+    }
+
     fn event(&mut self, event: Event) -> Step {
         match event {
-            Event::Received(delivery) => {
-                self.history |= delivery.age == Age::History;
-                return after_write(self.print(&delivery));
-            }
             Event::Ended { end, why } => {
                 let code = code(end, &why);
                 let says_delivered = matches!(end, End::Done | End::NotStored { .. });
@@ -155,28 +164,37 @@ impl<W: Write> Talk<W> {
         Continue(())
     }
 
-    /// On a terminal, a mark shows the kind: `~` history, `<` live, `*` joined.
-    fn print(&mut self, delivery: &Delivery) -> io::Result<()> {
-        let out = &mut self.out;
-        let payload = &delivery.frame.payload;
-        let (mark, note) = match delivery.age {
-            Age::History => ('~', " (history)"),
-            Age::Live => ('<', ""),
+    /// On a terminal, a mark shows the age: `~` for the history, and `<` for a live message.
+    fn print(&mut self, message: &Message) -> io::Result<()> {
+        let (out, payload) = (&mut self.out, &message.frame.payload);
+        let mark = if message.age == MessageAge::Live {
+            '<'
+        } else {
+            '~'
         };
-        match (&delivery.joined, delivery.frame.kind) {
-            (Some(_), _) if !self.terminal => {}
-            (None, _) if !self.terminal => {
+        match message.frame.kind {
+            _ if !self.terminal => {
                 out.write_all(payload)?;
-                out.write_all(b"\n")?;
+                out.write_all(b"\n")
             }
-            (Some(uid), _) => writeln!(out, "* {} has joined{note}", show::name(uid))?,
-            (None, Kind::Binary) => writeln!(out, "{mark} ({} bytes)", payload.len())?,
-            (None, Kind::Text) => {
+            Kind::Binary => writeln!(out, "{mark} ({} bytes)", payload.len()),
+            Kind::Text => {
                 let text = show::escape_controls(&String::from_utf8_lossy(payload));
-                writeln!(out, "{mark} {}", show::indented(&text))?;
+                writeln!(out, "{mark} {}", show::indented(&text))
             }
         }
-        out.flush()
+    }
+
+    fn print_join(&mut self, join: &Join) -> io::Result<()> {
+        if !self.terminal {
+            return Ok(());
+        }
+        let note = if join.age == MessageAge::Live {
+            ""
+        } else {
+            " (history)"
+        };
+        writeln!(self.out, "* {} has joined{note}", show::name(&join.name))
     }
 }
 
@@ -200,7 +218,7 @@ mod tests {
         let mut talk = Talk::new("wss://h", io::sink(), false);
         let mut ended = |end, is_incomplete| {
             talk.is_incomplete = is_incomplete;
-            let why = String::new();
+            let why = mles_client::Cause::Ended(end);
             talk.event(Event::Ended { end, why })
         };
         assert_eq!(ended(End::Done, false), Break(Ok(ExitCode::SUCCESS)));
@@ -218,12 +236,11 @@ mod tests {
             let mut out = Vec::new();
             let mut talk = Talk::new("wss://h", &mut out, terminal);
             for (frame, age, joined) in [
-                (Frame::text("{}"), Age::History, Some("v".into())),
-                (Frame::text("a\nb"), Age::History, None),
-                (Frame::binary(&b"\x01"[..]), Age::Live, None),
+                (Frame::text("{}"), MessageAge::History, Some("v".into())),
+                (Frame::text("a\nb"), MessageAge::History, None),
+                (Frame::binary(&b"\x01"[..]), MessageAge::Live, None),
             ] {
-                let delivery = Delivery { frame, age, joined };
-                let ended = talk.event(Event::Received(delivery));
+                let ended = talk.update(mles_client::internal::received(frame, joined, None, age));
                 assert_eq!(ended, Continue(()));
             }
             assert_eq!(String::from_utf8(out).unwrap(), expected);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use socket2::SockRef;
 
-use crate::client::dial::{USER_TIMEOUT, set_user_timeout};
+use crate::dial::{USER_TIMEOUT, set_user_timeout};
 pub use crate::io::panics::{PanicHandler, Vital, spawn_for_connection, with_panic_handler};
 pub use crate::resemblance::fold as fold_name;
 pub use crate::websocket::write::{WAIT_PING, put_wait_ping};

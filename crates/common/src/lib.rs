@@ -6,13 +6,20 @@
 //! | [`tls`] | the checks on a server's certificate |
 //! | [`http`] | the client's side of the upgrade |
 //! | [`websocket`] | frames |
-//! | [`client`] | a client without its I/O |
+//! | [`dial`] | connections to a server, and their errors |
+//! | [`link`], [`secret`], [`feed_list`] | what a user gives to a client |
+//! | [`chat`], [`private`] | the formats of messages |
 
-pub mod client;
+pub mod chat;
+pub mod dial;
+pub mod feed_list;
 pub mod http;
 #[doc(hidden)]
 pub mod internal;
 pub mod io;
+pub mod link;
+pub mod private;
 mod resemblance;
+pub mod secret;
 pub mod tls;
 pub mod websocket;

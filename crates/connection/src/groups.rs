@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mles_sansio::{Closing, ConnId, Frame, Frames, GroupId};
+use mles_sansio::{CloseReason, ConnId, Frame, Frames, GroupId};
 use slab::Slab;
 
 pub use self::budget::Eviction;
@@ -198,7 +198,7 @@ impl Groups {
     }
 
     /// `Output::Close`: sends what is queued, then the close frame.
-    pub fn close(&mut self, conn: ConnId, why: Closing) {
+    pub fn close(&mut self, conn: ConnId, why: &CloseReason) {
         self.close_with_reason(conn, why.code(), why.reason());
     }
 

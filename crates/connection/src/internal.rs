@@ -18,7 +18,7 @@ mod dial;
 mod woken;
 
 /// Whether an output only has to be passed to [`execute_output`](crate::connections::Connections::execute_output).
-/// A `Decision` and a `Close` go there too, but a server also counts them.
+/// An `Admitted` and a `Close` go there too, but a server also counts them.
 #[inline]
 #[must_use]
 pub fn is_for_sessions(output: &Output) -> bool {

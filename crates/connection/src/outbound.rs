@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::websocket::ControlPayload;
 use mles_sansio::peering::wire::LINK_HEADER_MAX;
-use mles_sansio::{Closing, ConnId, Event, GroupId, Output};
+use mles_sansio::{CloseReason, ConnId, Event, GroupId, Output};
 
 use crate::groups::{BroadcastOutcome, Eviction, Flushed, Groups};
 
@@ -197,7 +197,7 @@ impl Outbound {
     pub(crate) fn close(&mut self, conn: ConnId, code: u16, text: &'static str) -> FollowUp {
         self.groups.close_with_reason(conn, code, text);
         self.pending_sessions.push(conn);
-        let linger = match code == Closing::Restarting.code() {
+        let linger = match code == CloseReason::Restarting.code() {
             true => self.stop_timeout,
             false => LINGER,
         };
@@ -423,7 +423,7 @@ mod tests {
     #[test]
     fn closing_sessions_time_out() {
         let mut outbound = outbound(1 << 20, 1 << 20);
-        let (conn, why) = (CONN, Closing::Answer.into());
+        let (conn, why) = (CONN, CloseReason::Answer);
         let before = Instant::now();
         assert_eq!(
             outbound.execute_output(Output::Close { conn, why }),

@@ -2,7 +2,6 @@
 
 use std::io::{ErrorKind, Read};
 
-use mles_sansio::access::Denial;
 use mles_sansio::{ConnId, Event, Source};
 
 use crate::batch::{EVENT_COST, SHARE};
@@ -17,8 +16,6 @@ pub(crate) struct Session<S> {
     pub(crate) conn: ConnId,
     /// The address of the client; `None` if this server dialed.
     pub(crate) client: Option<Source>,
-    /// The denial that has been logged.
-    pub(crate) denial: Option<Denial>,
     /// It is being closed because the server shuts down.
     pub(crate) is_shutting_down: bool,
     /// This server is a client of the other end.
@@ -66,7 +63,6 @@ impl<S: Socket> Session<S> {
         Self {
             conn,
             client: (!is_dialed).then_some(source),
-            denial: None,
             is_shutting_down: false,
             is_bridge: false,
             may_be_server: false,

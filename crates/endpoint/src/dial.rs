@@ -119,8 +119,7 @@ async fn upgrade(
         }
     };
 
-    let mut opened = Opened::new(role, Source::default(), rest);
-    opened.is_live = handshake.is_live();
+    let opened = Opened::new(role, Source::default(), rest);
     let transport = Transport::dialed(Tls::None, Woken::new(stream));
     Ok(Outcome::Session(Box::new((opened, transport)), None))
 }

@@ -26,7 +26,7 @@ use mles_connection::internal::{
 };
 use mles_connection::outbound::SessionLimits;
 use mles_connection::transport::Transport;
-use mles_sansio::{Config, ConnId, Event, Input, Node, Now, Output, Role, Seed};
+use mles_sansio::{Config, ConnId, Event, Input, Node, Now, Output, Seed};
 
 use crate::accept::{self, Entrance, Place};
 use crate::dial::{self, Dialer};
@@ -296,7 +296,7 @@ impl Endpoint {
         for owner in buffers.woken.drain(..) {
             match owner {
                 Owner::Session(slot) => self.connections.notify(slot, |_| {}),
-                Owner::Accepted(_) | Owner::Dialed(_) => self.poll_opening(begin, owner),
+                Owner::Accepted(_) | Owner::Dialed(_) => self.poll_opening(owner),
             }
         }
 
@@ -348,7 +348,7 @@ impl Endpoint {
         self.begin(Owner::Dialed(self.dial_count), opening);
     }
 
-    fn poll_opening(&mut self, now: Now, owner: Owner) {
+    fn poll_opening(&mut self, owner: Owner) {
         let Some(opening) = self.openings.get_mut(&owner) else {
             return;
         };
@@ -361,7 +361,7 @@ impl Endpoint {
         match outcome {
             Outcome::Session(session, place) => {
                 let (opened, transport) = *session;
-                let conn = self.open_session(now, opened, transport);
+                let conn = self.open_session(opened, transport);
                 self.places.extend(place.map(|place| (conn, place)));
             }
             Outcome::DialFailed(event) => self.connections.report(event),
@@ -371,14 +371,9 @@ impl Endpoint {
 
     fn open_session(
         &mut self,
-        now: Now,
         opened: Opened,
         mut transport: Transport<Woken<BoxedStream>>,
     ) -> ConnId {
-        if let (Role::Bridged { dial }, true) = (opened.role, opened.is_live) {
-            self.step(now, Input::BridgeMarksReplay { dial });
-        }
-
         self.connections.open(opened, |conn| {
             transport.socket().waker = self.ready.waker(Owner::Session(slot(conn)));
             Ok(transport)
@@ -394,7 +389,7 @@ impl Endpoint {
         for output in self.node.step(now, input) {
             match output {
                 _ if is_for_sessions(&output) => self.connections.execute_output(output),
-                Output::Decision(_) | Output::Close { .. } => {
+                Output::Admitted { .. } | Output::Close { .. } => {
                     self.connections.execute_output(output);
                 }
                 Output::Dial { peer } => dials.push(self.dialer.dial_peer(peer)),

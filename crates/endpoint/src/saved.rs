@@ -80,7 +80,14 @@ impl<'a> Reader<'a> {
             uid,
             frame,
         };
-        Some((channel, Record { entry, sent }))
+        Some((
+            channel,
+            Record {
+                entry,
+                sent,
+                stamp: 0,
+            },
+        ))
     }
 
     fn array<const N: usize>(&mut self) -> Option<[u8; N]> {

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use mles_common::client::link::visible;
 use mles_common::io::text::is_blank;
+use mles_common::link::visible;
 use mles_sansio::access::Channels;
 use mles_sansio::silence::{Expectations, WATCHES_MAX};
 use mles_sansio::{HEADER_MAX, Name};

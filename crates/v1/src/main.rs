@@ -19,7 +19,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::Parser;
-use mles_common::client::dial::{DialError, connect};
+use mles_common::dial::{DialError, connect};
 use mles_common::io::deadline::connect_tls;
 use mles_common::tls::client_trust::client_config;
 
@@ -62,9 +62,7 @@ fn run(settings: Settings) -> Result<(), String> {
 /// Makes a TLS handshake, so that a wrong address or certificate shows before the first client comes.
 fn check_server(settings: &Settings) -> Result<(), DialError> {
     let (server, deadline) = (&settings.server, Instant::now() + settings.timeout);
-    let permanent = true;
-    let tls =
-        client_config(&settings.trust, HINTS).map_err(|text| DialError { permanent, text })?;
+    let tls = client_config(&settings.trust, HINTS).map_err(DialError::permanent)?;
     let socket = connect(server, deadline, &|| false)?;
     connect_tls(&socket, server, tls, HINTS, deadline).map(drop)
 }

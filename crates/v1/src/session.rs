@@ -4,15 +4,15 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use mles_client::blocking::{Client, TimedOut};
-use mles_client::{Delivery, Envelope, Error, Event, Frame, Options};
-use mles_common::client::COMMANDS;
+use mles_client::internal::REQUESTS;
+use mles_client::{Error, Event, Frame, Kind, Options, Update};
 
 use crate::history::{Entry, History};
 use crate::names::Claim;
 use crate::settings::{HINTS, Settings};
 
 /// Messages that can be on their way to the server. The client takes so many without blocking.
-pub(crate) const WINDOW: u64 = COMMANDS as u64;
+pub(crate) const WINDOW: u64 = REQUESTS as u64;
 
 const SILENT: &str = "the server does not respond";
 
@@ -45,14 +45,14 @@ impl Session {
         let client = Client::start(&settings.url, options).map_err(|error| error.to_string())?;
         let deadline = Instant::now() + settings.timeout;
         let mut failure = SILENT.to_owned();
-        while let Ok(Some((event, envelope))) = client.next_with_envelope_until(deadline) {
-            match event {
-                Event::Received(delivery) => {
-                    if let (Some(entry), Some(history)) = (entry(delivery, envelope)?, &mut history)
-                    {
-                        history.push(entry);
-                    }
+        while let Ok(Some(update)) = client.next_update_until(deadline) {
+            let Update::Status(event) = update else {
+                if let (Some(entry), Some(history)) = (entry(update)?, &mut history) {
+                    history.push(entry);
                 }
+                continue;
+            };
+            match event {
                 Event::CaughtUp { .. } => {
                     return Ok(Self {
                         client,
@@ -61,10 +61,8 @@ impl Session {
                         sent: 0,
                     });
                 }
-                Event::Ended { why, .. } => return Err(why),
-                Event::Waiting { why } => {
-                    failure = why.split("; trying again").take(1).collect();
-                }
+                Event::Ended { why, .. } => return Err(why.to_string()),
+                Event::Waiting { why } => failure = why.cause.to_string(),
                 Event::Connected | Event::Resumed { .. } => {}
             }
         }
@@ -98,7 +96,7 @@ impl Session {
     pub(crate) fn leave(self, deadline: Instant) -> Result<(), String> {
         self.client.finish();
         let why = loop {
-            match self.client.next_until(deadline) {
+            match self.client.next_update_until(deadline) {
                 Ok(Some(_)) => {}
                 Ok(None) => break self.client.close().err().unwrap_or(Error::Ended),
                 Err(TimedOut) => break Error::Unreachable(SILENT.to_owned()),
@@ -114,23 +112,25 @@ impl Session {
     }
 }
 
-/// `None` for an empty message, which v1 would take for a join.
-pub(crate) fn entry(
-    delivery: Delivery,
-    envelope: Option<Envelope>,
-) -> Result<Option<Entry>, &'static str> {
+/// The entry for a message or an announcement. `None` for an empty message, which v1 would take for a join.
+pub(crate) fn entry(update: Update) -> Result<Option<Entry>, &'static str> {
+    let (envelope, kind, payload) = match update {
+        Update::Message(message) => (
+            message.envelope,
+            message.frame.kind,
+            Some(message.frame.payload),
+        ),
+        Update::Joined(join) => (join.envelope, Kind::Text, None),
+        Update::Status(_) | Update::Deleted(_) | Update::NotStored(_) | _ => return Ok(None),
+    };
     let envelope = envelope.ok_or(
         "the server does not tell who sends a message: use one with entries, such as mles",
     )?;
-    let message = match delivery.joined {
-        Some(_) => Vec::new(),
-        None if delivery.frame.payload.is_empty() => return Ok(None),
-        None => delivery.frame.payload.to_vec(),
-    };
-    Ok(Some(Entry {
+    let is_empty = payload.as_ref().is_some_and(|payload| payload.is_empty());
+    Ok((!is_empty).then(|| Entry {
         uid: envelope.uid.to_string(),
-        message,
-        kind: delivery.frame.kind,
+        message: payload.unwrap_or_default().to_vec(),
+        kind,
         time: envelope.ts,
     }))
 }

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use clap::Parser;
 use mles_client::{Key, Trust};
-use mles_common::client::link::{Link, mentions_secret};
-use mles_common::client::secret::could_be_secret;
 use mles_common::io::address::Address;
 use mles_common::io::file::NamedFile;
 use mles_common::io::key::{self, KEY_MAX};
 use mles_common::io::network::local_address;
 use mles_common::io::text::{trimmed, unquoted};
 use mles_common::io::{channel_list, units};
+use mles_common::link::{Link, mentions_secret};
+use mles_common::secret::could_be_secret;
 use mles_common::tls::client_trust::TrustHints;
 use mles_common::tls::pem::trusted_certificates;
 

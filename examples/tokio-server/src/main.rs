@@ -85,6 +85,7 @@ impl Server {
                     state.outbox_bytes = 0;
                 }),
                 Output::Close { conn, why } => {
+                    eprintln!("{conn} closed: {why:?}");
                     self.members.retain(|&(_, member)| member != conn);
                     self.update(conn, |state| {
                         let (code, reason) = (why.code().into(), why.reason().into());
@@ -93,7 +94,7 @@ impl Server {
                         state.is_closing = true;
                     });
                 }
-                Output::Decision(decision) => eprintln!("{decision:?}"),
+                Output::Admitted { conn, who } => eprintln!("{conn} admitted: {who}"),
                 Output::Notice(notice) => eprintln!("{notice}"),
                 // Storage, peers, bridges, notifications and HTTP publishing are not enabled.
                 _ => unreachable!("an output of a feature that is not enabled"),

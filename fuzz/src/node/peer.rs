@@ -1,9 +1,9 @@
 //! A peer with the extensions for history, prefixes and repair. Its frames are well-formed, but need not be true.
 
 use arbitrary::Arbitrary;
-use mles_sansio::history::wire::{HistoryFrame, with_history};
+use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::history::{Deletion, IdRange, Loss};
-use mles_sansio::peering::prefixes::{PrefixFrame, Prefixes, with_prefixes};
+use mles_sansio::peering::prefixes::{PrefixFrame, Prefixes};
 use mles_sansio::peering::wire::{Label, LinkFrame};
 use mles_sansio::{ConnId, EntryId, Event, Frame, NodeId, PeerId};
 use serde_json::{Value, json};
@@ -75,8 +75,9 @@ impl Message {
             origin: UID,
             seq: self.id().number,
             ts: self.ts(),
+            sent: None,
         };
-        vec![label.compose(None), Frame::binary(vec![0; size])]
+        vec![label.compose(), Frame::binary(vec![0; size])]
     }
 
     fn as_range(self) -> String {
@@ -129,14 +130,18 @@ impl PeerStep {
         };
         let frame = match self {
             Self::Link { .. } => {
-                let handshake = with_prefixes(&with_history(&hello(runtime, UID, Vec::new())));
-                repair(1, serde_json::from_slice(&handshake.payload).expect("JSON"))
+                let mut handshake: serde_json::Value =
+                    serde_json::from_slice(&hello(runtime, UID, Vec::new()).payload).expect("JSON");
+                handshake["history"] = 1.into();
+                handshake["prefixes"] = true.into();
+                repair(1, handshake)
             }
             Self::Read => return Vec::new(),
             Self::Join(channel) => LinkFrame::Join {
                 uid: UID,
                 channel: channel.0.into(),
                 have: Default::default(),
+                start: None,
             }
             .compose(),
             Self::Done(channel) => LinkFrame::Done {

@@ -7,7 +7,7 @@ use arbitrary::{Arbitrary, Unstructured};
 use mles_sansio::access::{Channels, Rules};
 use mles_sansio::control::{self, Filter, Quota, SendRate};
 use mles_sansio::feed::{self, Cursor};
-use mles_sansio::history::{self, Backlog, Deletion, Progress, Retention, Retentions};
+use mles_sansio::history::{self, Backlog, Deletion, Progress, RepairRole, Retention, Retentions};
 use mles_sansio::silence::{self, Expectations};
 use mles_sansio::{Config, Event, Frame, Input, Record, push};
 
@@ -85,6 +85,7 @@ enum ServerStep {
     Repair,
     /// The store fails, and the server announces that problem.
     RepairLater,
+    /// The last of these steps sets the rate of the whole run.
     SetDefaultRate {
         messages: u8,
         bytes: u8,
@@ -138,32 +139,43 @@ impl Server {
             .extend(self.has_bridge.then(|| "bridge".into()));
     }
 
-    fn features(&self) -> Vec<Input> {
+    /// Turns on the features that the server gets with its restart.
+    fn enable_features(&self, config: &mut Config) {
         let all = Channels::Prefix("".into());
-        let retentions = Retentions::new(vec![(all.clone(), self.retention)]);
-        let mut features = vec![
-            history::Input::Enable(Arc::new(retentions)).into(),
-            history::Input::EnableReports.into(),
-            history::Input::EnableFeeds.into(),
-            history::Input::Describe(Box::default()).into(),
-            history::Input::LimitCatchUps(56 << 20).into(),
-            history::Input::EnableRepair {
-                is_replica: self.is_replica,
-            }
-            .into(),
-        ];
+        let role = if self.is_replica {
+            RepairRole::Replica
+        } else {
+            RepairRole::Server
+        };
+        config.archive = Some(history::Archive {
+            retentions: Arc::new(Retentions::new(vec![(all.clone(), self.retention)])),
+            reports_storage: true,
+            serves_feeds: true,
+            repair: Some(role),
+            ..Default::default()
+        });
         if self.has_alarms {
             let rules = [Channels::One(NAMES[0].into()), all]
                 .map(|channels| (channels, Some(Duration::from_secs(10))));
-            features.push(
-                silence::Input::Enable(Expectations::new(rules.into(), NAMES[1].into())).into(),
-            );
+            config.expectations = Some(Expectations::new(rules.into(), NAMES[1].into()));
         }
-        features
+        for step in &self.steps.0 {
+            if let ServerStep::SetDefaultRate {
+                messages,
+                bytes,
+                seconds,
+            } = *step
+            {
+                let quota =
+                    |amount: u8| Quota::new(amount.into(), Duration::from_secs(seconds.into()));
+                config.send_rate = SendRate::new(quota(messages), quota(bytes));
+            }
+        }
     }
 
     pub(super) fn run(self, runtime: &mut Runtime) {
-        runtime.archive.features = self.features();
+        self.enable_features(&mut runtime.node.next_config);
+        runtime.archive.is_enabled = true;
         runtime.archive.stores_stamps = !self.lacks_stamps;
         runtime.restart(self.takeover.is_none());
         if self.takeover.is_some()
@@ -307,18 +319,7 @@ impl ServerStep {
                 let alert = Frame::text("the disk is full");
                 runtime.handle(control::Input::Announce(NAMES[0].into(), alert));
             }
-            Self::SetDefaultRate {
-                messages,
-                bytes,
-                seconds,
-            } => {
-                let quota =
-                    |amount: u8| Quota::new(amount.into(), Duration::from_secs(seconds.into()));
-                runtime.handle(control::Input::SetDefaultRate(SendRate::new(
-                    quota(messages),
-                    quota(bytes),
-                )));
-            }
+            Self::SetDefaultRate { .. } => {}
             Self::Kick {
                 uid,
                 channel,

@@ -114,6 +114,7 @@ impl Rules {
     }
 
     /// The rules, in the order of their keys.
+    #[doc(hidden)]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Rule> {
         self.rules.iter()
     }

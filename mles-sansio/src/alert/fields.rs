@@ -109,12 +109,14 @@ impl Fields {
 
     /// Whether no field is set.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
     /// Whether there is a title.
     #[must_use]
+    #[doc(hidden)]
     pub fn has_title(&self) -> bool {
         !self.title.is_empty()
     }
@@ -128,6 +130,7 @@ impl Fields {
 
     /// What [`compose`](Self::compose) puts before and after a text, for a text that is too large to copy.
     #[must_use]
+    #[doc(hidden)]
     pub fn around(&self, text: &str) -> (String, String) {
         let (mut before, mut after) = (String::new(), String::new());
         if self.has_title() {

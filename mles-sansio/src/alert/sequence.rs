@@ -10,7 +10,7 @@ use siphasher::sip::SipHasher24;
 
 use super::references::split_reference;
 use super::{Alert, Captioned, Fields, Priority, TAG_MAX, TAGS_MAX, prefix};
-use crate::api::{Entry, EntryId, Kind, Name};
+use crate::api::{EntryId, Kind, Name, Record};
 use crate::feed::Cursor;
 
 /// The start of each tag that describes a [`Version`].
@@ -195,7 +195,8 @@ impl Search {
     }
 
     /// Examines the next older message. Its cursor serves as its sequence ID if it has none.
-    pub fn visit(&mut self, channel: &str, entry: &Entry, stamp: u64) -> ControlFlow<()> {
+    pub fn visit(&mut self, channel: &str, entry: &Record) -> ControlFlow<()> {
+        let stamp = entry.arrival();
         if entry.uid != self.uid {
             return ControlFlow::Continue(());
         }

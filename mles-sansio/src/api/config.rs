@@ -3,7 +3,11 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use crate::Arc;
 use crate::api::{Key, Name};
+use crate::control::SendRate;
+use crate::history::{Archive, Retentions};
+use crate::silence::Expectations;
 
 /// Settings of a [`Node`](crate::Node). [`Config::default`] has the values of the specification
 /// (section "Limits").
@@ -29,7 +33,15 @@ pub struct Config {
     /// Time a joiner has to receive its replay (L3.7).
     pub replay_timeout: Duration,
     /// Whether each accepted message is also emitted as [`Output::Store`](crate::Output::Store).
+    /// An [`archive`](Self::archive) that keeps channels implies this.
     pub store_history: bool,
+    /// Turns on [deletion and the archive](crate::history). `Some(Archive::default())` turns on
+    /// deletion, and archives no channel.
+    pub archive: Option<Archive>,
+    /// The rate of clients whose [rule](crate::access::Rule::rate) has none (A8.1).
+    pub send_rate: SendRate,
+    /// Turns on [silence alarms](crate::silence) for these channels.
+    pub expectations: Option<Expectations>,
     /// Settings of peering.
     pub peering: PeeringConfig,
     /// Addresses of servers without peering. The node joins each channel in use here as a client of
@@ -53,10 +65,32 @@ impl Default for Config {
             probe_timeout: Duration::from_secs(5),
             replay_timeout: Duration::from_secs(60),
             store_history: false,
+            archive: None,
+            send_rate: SendRate::default(),
+            expectations: None,
             peering: PeeringConfig::default(),
             bridges: Vec::new(),
             bridge_channels: 256,
         }
+    }
+}
+
+impl Config {
+    /// `None` unless [`history`](crate::history) is on.
+    pub(crate) fn retentions(&self) -> Option<&Arc<Retentions>> {
+        Some(&self.archive.as_ref()?.retentions)
+    }
+
+    /// Whether this server has an archive of its own that keeps any channel.
+    pub(crate) fn keeps_channels(&self) -> bool {
+        self.retentions()
+            .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote())
+    }
+
+    pub(crate) fn serves_feeds(&self) -> bool {
+        self.archive
+            .as_ref()
+            .is_some_and(|archive| archive.serves_feeds)
     }
 }
 

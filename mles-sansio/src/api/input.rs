@@ -2,7 +2,7 @@
 
 use crate::Arc;
 use crate::access::{Rights, Rules};
-use crate::api::{DialId, Event, Frame, Name, Record};
+use crate::api::{Event, Frame, Name, Record};
 use crate::publish::Caller;
 use crate::{control, history, push, silence};
 
@@ -48,17 +48,10 @@ pub enum Input {
     Push(push::Input),
     /// Delete messages, or report what the archive has read.
     History(history::Input),
-    /// Set the default send rate, or block clients.
+    /// Block clients, or publish a message of the server itself.
     Control(control::Input),
-    /// Expect regular messages on some channels.
+    /// Restore or end the watch of a channel.
     Silence(silence::Input),
-    /// The response to the upgrade of a bridge contains `Mles-Live: 1` (J2.8). Pass this before
-    /// [`Event::Opened`]. Otherwise the bridge takes a pause for the end of the replay, and can
-    /// mistake a late replay for new messages (B1.11).
-    BridgeMarksReplay {
-        /// The request that the connection answers.
-        dial: DialId,
-    },
 }
 
 impl From<silence::Input> for Input {

@@ -2,7 +2,9 @@
 
 use core::fmt;
 
-use crate::api::{BridgeId, Closing, ConnId, DialFault, Name, NodeId, PeerId, Source, Violation};
+use crate::api::{
+    BridgeId, CloseReason, ConnId, DialFault, Name, NodeId, PeerId, Source, Violation,
+};
 
 /// An occurrence worth a log line. A notice never contains payloads, `auth` or keys. It does
 /// contain uids and channel names, so log it at debug level.
@@ -122,12 +124,12 @@ pub enum Notice {
 }
 
 /// Which end closed a link, and why.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Parting {
     /// The connection was lost.
     Lost,
     /// This end closed it.
-    Here(Closing),
+    Here(CloseReason),
     /// The other end closed it with this code; 1005 means none.
     There(u16),
 }

@@ -3,10 +3,8 @@
 use alloc::collections::VecDeque;
 
 use crate::Arc;
-use crate::access::{Decision, Denial};
 use crate::api::{
-    BridgeId, Closing, ConnId, DialId, Frame, Frames, GroupId, Name, Notice, PeerId, Record,
-    Violation,
+    BridgeId, CloseReason, ConnId, DialId, Frame, Frames, GroupId, Name, Notice, PeerId, Record,
 };
 use crate::channel::DateCorrection;
 use crate::publish::{Identity, Published, Rejection};
@@ -68,10 +66,8 @@ pub enum Output {
     Resume {
         /// The connection to read from.
         conn: ConnId,
-        /// Whether it is a link. Headers on a link have up to [`LINK_HEADER_MAX`] bytes, even if
-        /// the runtime's limit is smaller (F1.1). The node checks the size of payloads itself.
-        ///
-        /// [`LINK_HEADER_MAX`]: crate::peering::wire::LINK_HEADER_MAX
+        /// Whether it is a link. Headers on a link have up to 64 KiB, even if the runtime's
+        /// limit is smaller (F1.1). The node checks the size of payloads itself.
         link: bool,
     },
     /// Send a ping ahead of what is queued (K1.1, J1.2).
@@ -105,8 +101,7 @@ pub enum Output {
     /// Connect to a server without peering: TLS, then a WebSocket with the subprotocol and without
     /// a nonce. Answered once, by [`Event::Opened`](crate::Event::Opened) with
     /// [`Role::Bridged`](crate::Role::Bridged) or by
-    /// [`Event::BridgeFailed`](crate::Event::BridgeFailed). If the response contains `Mles-Live: 1`,
-    /// pass [`Input::BridgeMarksReplay`](crate::Input::BridgeMarksReplay) first.
+    /// [`Event::BridgeFailed`](crate::Event::BridgeFailed).
     ///
     /// The runtime reports the connection as lost when written bytes are not acknowledged within 10
     /// s, and when the other end is silent and its host does not answer TCP keep-alive.
@@ -130,10 +125,14 @@ pub enum Output {
     },
     /// Correct the dates of stored messages, because the clock was wrong when they arrived (S2.5).
     CorrectDates(DateCorrection),
-    /// The access rules have admitted or refused a client. This is for logs and metrics: a refusal
-    /// is followed by a [`Close`](Self::Close) with the same reason. Without rules, only a block
-    /// causes this output, and any other refusal causes a [`Notice`](Self::Notice).
-    Decision(Decision),
+    /// The access rules have admitted a client. This is for logs and metrics. A refusal is a
+    /// [`Close`](Self::Close) with [`CloseReason::Denied`].
+    Admitted {
+        /// The client.
+        conn: ConnId,
+        /// The name of the rule that has admitted the client.
+        who: Name,
+    },
     /// Send a notification, or update a stored subscription.
     Push(push::Output),
     /// Store a deletion or a loss, read from the archive, or pause a session.
@@ -149,64 +148,6 @@ pub enum Output {
     Control(control::Output),
     /// Store the state of a watched channel.
     Silence(silence::Output),
-}
-
-/// Why the node closes a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub enum CloseReason {
-    /// A reason of the base protocol or of peering.
-    Protocol(Closing),
-    /// The access rules refuse the client, or the operator has blocked it.
-    Denied(Denial),
-}
-
-impl CloseReason {
-    /// The code for the close frame (X1.3).
-    #[must_use]
-    pub const fn code(self) -> u16 {
-        self.closing().code()
-    }
-
-    /// The text for the close frame, at most 123 bytes (X1.1, A4.4).
-    #[must_use]
-    pub const fn reason(self) -> &'static str {
-        match self {
-            Self::Protocol(closing) => closing.reason(),
-            Self::Denied(denial) => denial.reason(),
-        }
-    }
-
-    /// The nearest reason of the base protocol, which has the same code.
-    #[must_use]
-    pub const fn closing(self) -> Closing {
-        match self {
-            Self::Protocol(closing) => closing,
-            Self::Denied(denial) => Closing::Violation(denial.violation()),
-        }
-    }
-}
-
-impl From<Closing> for CloseReason {
-    fn from(closing: Closing) -> Self {
-        Self::Protocol(closing)
-    }
-}
-
-impl Denial {
-    /// The nearest violation of the base protocol.
-    pub(crate) const fn violation(self) -> Violation {
-        if matches!(
-            self,
-            Self::Blocked | Self::RateExceeded | Self::TooManyFeeds
-        ) {
-            return Violation::NoRoom; // It has the close code of A9.2.
-        }
-        match matches!(self, Self::NoKey) {
-            true => Violation::AuthMissing,
-            false => Violation::AuthMismatch,
-        }
-    }
 }
 
 /// The outputs of one step, in order. Take all of them before the next step.

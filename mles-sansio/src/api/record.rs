@@ -15,11 +15,25 @@ pub struct Record {
     pub entry: Entry,
     /// The number that its sender has for it, if the sender asked for that (E3.3).
     pub sent: Option<Sent>,
+    /// The place of a late message in the order of arrival at this server (Z3.5). A value up to
+    /// the message's time stands for that time, so a runtime that stores no stamps passes 0.
+    pub stamp: u64,
+}
+
+impl Record {
+    /// The place in the order of arrival.
+    pub(crate) fn arrival(&self) -> u64 {
+        self.stamp.max(self.ts)
+    }
 }
 
 impl From<Entry> for Record {
     fn from(entry: Entry) -> Self {
-        Self { entry, sent: None }
+        Self {
+            entry,
+            sent: None,
+            stamp: 0,
+        }
     }
 }
 
@@ -76,7 +90,7 @@ impl Entry {
 /// `SENDER.NUMBER` (E3.3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Sent {
-    /// A hash of the sender's token: see [`envelope::sender`](crate::envelope::sender).
+    /// A hash of the sender's token.
     pub sender: u64,
     /// The number of the message among those of the sender.
     pub number: NonZeroU64,

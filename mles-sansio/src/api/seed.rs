@@ -21,6 +21,7 @@ pub struct Seed(pub [u8; 32]);
 impl Seed {
     /// Block `index` of the stream named `label`.
     #[must_use]
+    #[doc(hidden)]
     pub fn block(&self, label: &str, index: u64) -> u64 {
         let (key, salt) = self.0.split_at(16);
         let mut wide = [0; 16];
@@ -63,6 +64,7 @@ impl NodeId {
 
     /// The first node id of `seed`: blocks 0 and 1 of the label `node`, block 0 in the upper half.
     #[must_use]
+    #[doc(hidden)]
     pub fn of(seed: &Seed) -> Self {
         Self::nth(seed, 0)
     }
@@ -75,12 +77,14 @@ impl NodeId {
 
     /// The id of a backbone, from 64 random bits (G2.1).
     #[must_use]
+    #[doc(hidden)]
     pub fn backbone(random: u64) -> Self {
         Self(BACKBONE << 64 | u128::from(random))
     }
 
     /// Whether this is the id of a backbone (G2.1).
     #[must_use]
+    #[doc(hidden)]
     pub fn is_backbone(self) -> bool {
         self.0 >> 64 == BACKBONE
     }

@@ -2,6 +2,8 @@
 
 use core::fmt;
 
+use crate::access::Refusal;
+
 /// Declares each violation with its close code (X1.3) and reason in one place.
 macro_rules! violations {
     ($($(#[$doc:meta])+ $name:ident: $code:literal => $reason:literal,)+) => {
@@ -13,6 +15,7 @@ macro_rules! violations {
 
         impl Violation {
             /// All violations, in order of declaration.
+            #[doc(hidden)]
             pub const ALL: [Self; 35] = [$(Self::$name,)+];
 
             /// The close code (X1.3).
@@ -116,9 +119,9 @@ impl fmt::Display for Violation {
     }
 }
 
-/// Why the server sends a close frame.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Closing {
+/// Why the node sends a close frame.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum CloseReason {
     /// The reply to the client's close frame.
     Answer,
     /// The server restarts.
@@ -127,27 +130,31 @@ pub enum Closing {
     Unneeded,
     /// The client violated a rule.
     Violation(Violation),
+    /// The access rules refuse the client, or the operator has blocked it.
+    Denied(Refusal),
 }
 
-impl Closing {
-    /// The close code (X1.3).
+impl CloseReason {
+    /// The code for the close frame (X1.3).
     #[must_use]
-    pub const fn code(self) -> u16 {
+    pub const fn code(&self) -> u16 {
         match self {
             Self::Answer | Self::Unneeded => 1000,
             Self::Restarting => 1012,
             Self::Violation(violation) => violation.code(),
+            Self::Denied(refusal) => refusal.denial.code(),
         }
     }
 
-    /// The reason, at most 123 bytes (X1.1).
+    /// The text for the close frame, at most 123 bytes (X1.1, A4.4).
     #[must_use]
-    pub const fn reason(self) -> &'static str {
+    pub const fn reason(&self) -> &'static str {
         match self {
             Self::Answer => "",
             Self::Unneeded => "not needed any more",
             Self::Restarting => "server is restarting: reconnect",
             Self::Violation(violation) => violation.reason(),
+            Self::Denied(refusal) => refusal.denial.reason(),
         }
     }
 }

@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::catch_up::{CatchingUp, QUEUE_BYTES, QUEUE_MESSAGES};
 use super::loop_guard::LoopGuard;
 use crate::api::{BridgedChannelId, ConnId, Entry, Frame, Instant, Name, Seed, Violation};
-use crate::client::{Client, ClientConfig, ClientOptions};
+use crate::client::{Client, ClientConfig};
 use crate::context::{Context, Deadline};
 
 #[derive(Clone, Debug)]
@@ -52,19 +52,14 @@ impl BridgedChannel {
         let config = ClientConfig {
             key: cx.config.key.clone(),
             patient: true,
+            keep_alive: true,
             queue_messages: QUEUE_MESSAGES,
             queue_bytes: QUEUE_BYTES,
             remember: REMEMBERED_FRAMES,
             ..ClientConfig::new(uid, channel.clone())
         };
         let mut client = Client::new(config, seed)?;
-        let options = ClientOptions {
-            keep_alive: true,
-            pings_overtake: true,
-            sends_announcements: true,
-            ..ClientOptions::default()
-        };
-        client.step(cx.now, options).for_each(drop);
+        client.is_bridge = true;
         Ok(Self {
             client,
             conn: None,

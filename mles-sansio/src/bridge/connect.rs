@@ -5,9 +5,9 @@ use core::time::Duration;
 
 use super::Bridges;
 use crate::api::{
-    BridgeTrouble, BridgedChannelId, Closing, ConnId, DialFault, DialId, Notice, Output,
+    BridgeTrouble, BridgedChannelId, CloseReason, ConnId, DialFault, DialId, Notice, Output,
 };
-use crate::client::{ClientEvent, ClientOutput, Goodbye};
+use crate::client::{ClientInput, ClientOutput, Goodbye};
 use crate::context::Context;
 
 impl Bridges {
@@ -35,7 +35,7 @@ impl Bridges {
             return bridged.arm_timer(cx, key);
         }
         bridged.is_dial_queued = false;
-        self.drive_client(cx, key, ClientEvent::Timeout);
+        self.drive_client(cx, key, ClientInput::Timeout);
     }
 
     /// Whether other channels use all the dials that the bridge may have at a time.
@@ -49,20 +49,7 @@ impl Bridges {
         let (bridge, dial) = (key.0, DialId(self.next_dial));
         self.next_dial += 1;
         self.dials.insert(dial, (key, conn));
-        // Another program may have replaced the server since the last connection.
-        if let Some(bridged) = self.channel_mut(key) {
-            bridged.expect_marker(false);
-        }
         cx.out.emit(Output::DialBridge { bridge, dial });
-    }
-
-    /// The server that has answered this dial marks the end of a replay.
-    pub(crate) fn expect_marker(&mut self, dial: DialId) {
-        if let Some(&(key, _)) = self.dials.get(&dial)
-            && let Some(bridged) = self.channel_mut(key)
-        {
-            bridged.expect_marker(true); // B1.11
-        }
     }
 
     /// A dial of this channel ended, so the first channel in the queue of its bridge may dial.
@@ -84,9 +71,15 @@ impl Bridges {
         }
     }
 
-    pub(crate) fn handle_opened(&mut self, cx: &mut Context, conn: ConnId, dial: DialId) {
+    pub(crate) fn handle_opened(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        dial: DialId,
+        marks_live: bool,
+    ) {
         let Some((key, client_conn)) = self.end_dial(cx, dial) else {
-            return cx.out.close(conn, Closing::Unneeded);
+            return cx.out.close(conn, CloseReason::Unneeded);
         };
         let bridge = &mut self.bridges[key.0.0 as usize];
         let bridged = bridge.channels.get_mut(&key.1);
@@ -95,6 +88,7 @@ impl Bridges {
         };
         bridged.conn = Some((conn, client_conn));
         bridged.has_received = false;
+        bridged.expect_marker(marks_live); // B1.11
         let history = channel.history.iter().map(|record| &record.entry);
         bridged.begin_catch_up(history, &bridge.name, &self.digest_key);
         bridge.connections += 1;
@@ -107,7 +101,10 @@ impl Bridges {
         if !refused_silently && (first || recovered) {
             cx.out.notice(Notice::Bridged { bridge: key.0 });
         }
-        let opened = ClientEvent::Opened { conn: client_conn };
+        let opened = ClientInput::Opened {
+            conn: client_conn,
+            features: None,
+        };
         let mut outputs = Vec::from_iter(bridged.client.step(cx.now, opened)).into_iter();
         // The first output sends the header. All other frames are queued after it.
         if let Some(ClientOutput::Send { frame, .. }) = outputs.next() {
@@ -122,8 +119,12 @@ impl Bridges {
             return;
         };
         self.report(cx, key, BridgeTrouble::Dial(why));
-        let lasting = false;
-        self.drive_client(cx, key, ClientEvent::Failed { conn, lasting });
+        let failed = ClientInput::Failed {
+            conn,
+            lasting: false,
+            retry_after: None,
+        };
+        self.drive_client(cx, key, failed);
     }
 
     /// Ends a dial. Returns the channel, and the client's id of the connection; `None` if the dial
@@ -152,7 +153,7 @@ impl Bridges {
         if refused {
             self.report(cx, key, CLOSED_WITHOUT_REASON);
         }
-        self.drive_client(cx, key, ClientEvent::Closed { conn, how });
+        self.drive_client(cx, key, ClientInput::Closed { conn, how });
     }
 
     /// The first message on a connection shows that the server accepts this node.

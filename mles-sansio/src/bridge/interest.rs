@@ -3,7 +3,7 @@
 use super::channel::BridgedChannel;
 use super::{Bridges, Demand};
 use crate::api::limits::BATCH;
-use crate::api::{BridgeId, BridgeTrouble, BridgedChannelId, Closing, GroupId, Seed};
+use crate::api::{BridgeId, BridgeTrouble, BridgedChannelId, CloseReason, GroupId, Seed};
 use crate::channel::Channel;
 use crate::context::{Context, Deadline, Work};
 
@@ -118,7 +118,7 @@ impl Bridges {
         if let Some((conn, _)) = bridged.conn {
             bridge.connections -= 1;
             self.conns.remove(&conn);
-            cx.out.close(conn, Closing::Unneeded);
+            cx.out.close(conn, CloseReason::Unneeded);
         }
         self.dials.retain(|_, (dialing, _)| *dialing != key);
         cx.channels.update(key.1, |channel| channel.bridges -= 1);

@@ -6,11 +6,10 @@ use core::time::Duration;
 use super::channel::{BridgedChannel, Deferral};
 use super::{Bridges, Message};
 use crate::api::{
-    BridgeId, BridgeTrouble, BridgedChannelId, Closing, Entry, Frame, GroupId, Output, Violation,
+    BridgeId, BridgeTrouble, BridgedChannelId, CloseReason, Entry, Frame, GroupId, Output,
+    Violation,
 };
-use crate::client::{
-    Age, ClientEvent, ClientInput, ClientNotice, ClientOutput, Delivery, End, Goodbye, digest,
-};
+use crate::client::{Age, ClientInput, ClientNotice, ClientOutput, Delivery, End, Goodbye, digest};
 use crate::context::Context;
 use crate::wire::header;
 
@@ -20,7 +19,7 @@ impl Bridges {
         &mut self,
         cx: &mut Context,
         key: BridgedChannelId,
-        input: impl Into<ClientInput>,
+        input: ClientInput,
     ) {
         if let Some(bridged) = self.channel_mut(key) {
             let outputs: Vec<_> = bridged.client.step(cx.now, input).collect();
@@ -49,7 +48,8 @@ impl Bridges {
                     let open = self.channel_mut(key).and_then(|it| it.conn);
                     match open.filter(|(_, client_conn)| *client_conn == conn) {
                         Some((conn, _)) => {
-                            cx.out.close(conn, Closing::Violation(Violation::NoAnswer));
+                            cx.out
+                                .close(conn, CloseReason::Violation(Violation::NoAnswer));
                             self.handle_closed(cx, conn, Goodbye::Lost);
                         }
                         // The connection has no id at the node yet, as it is being dialed.
@@ -145,7 +145,7 @@ impl Bridges {
     /// Queues a message, unless it is too long for the server.
     pub(super) fn queue_frame(&mut self, cx: &mut Context, key: BridgedChannelId, frame: Frame) {
         match frame.payload.len() < self.bridge_mut(key).rejected_length {
-            true => self.drive_client(cx, key, ClientEvent::Send { frame }),
+            true => self.drive_client(cx, key, ClientInput::Send { frame }),
             false => cx.out.stats.bridge_dropped += 1,
         }
     }

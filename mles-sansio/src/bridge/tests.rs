@@ -34,7 +34,7 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
     let [Output::DialBridge { bridge, dial }] = cx.out.take()[..] else {
         panic!("no dial");
     };
-    bridges.handle_opened(&mut cx, CONN, dial);
+    bridges.handle_opened(&mut cx, CONN, dial, false);
     let (bob, hello) = (header::announcement("bob", "room"), Frame::text("hello"));
     for frame in [&bob, &hello, &bob] {
         bridges.handle(&mut cx, CONN, ConnEvent::Frame(frame.clone()));

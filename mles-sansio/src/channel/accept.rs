@@ -31,8 +31,6 @@ pub(crate) struct Accepted {
     pub(crate) readers: Readers,
     /// Whether the readers already have this message under another id (V7.6).
     pub(crate) is_repeat: bool,
-    /// The message's place in the order of arrival.
-    pub(crate) stamp: u64,
     /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
     pub(crate) stored: Option<(Name, Option<Name>)>,
 }
@@ -69,7 +67,7 @@ impl Channel {
             frame,
         };
         let stamp = stamps.next(entry.ts, now.unix);
-        Ok(self.store_accepted(Record { entry, sent }, stamp, who, config))
+        Ok(self.store_accepted(Record { entry, sent, stamp }, who, config))
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
@@ -89,11 +87,11 @@ impl Channel {
         let lost = self.history.losses.recover(&record);
         self.count_as_accepted(own, &mut record.entry, origins);
         // Z2.1: feeds outlast a channel, so a message that returns does not count as new.
-        let stamp = match lost {
+        record.stamp = match lost {
             Some(loss) => self.stamp_of_recovered(stamps, &record, loss),
             None => stamps.next(record.ts, now.unix),
         };
-        let mut accepted = self.store_accepted(record, stamp, None, config);
+        let mut accepted = self.store_accepted(record, None, config);
         accepted.readers.is_observed &= lost.is_none();
         Some(accepted)
     }
@@ -112,13 +110,7 @@ impl Channel {
     }
 
     /// Stores a new message in the history.
-    fn store_accepted(
-        &mut self,
-        record: Record,
-        stamp: u64,
-        who: Option<Name>,
-        config: &Config,
-    ) -> Accepted {
+    fn store_accepted(&mut self, record: Record, who: Option<Name>, config: &Config) -> Accepted {
         self.archive.note_entry(record.ts);
         let frame = record.frame.clone();
         let frames = match self.take_left_out(&record.uid) {
@@ -132,19 +124,17 @@ impl Channel {
             || readers.need_record();
         let arrival = Arrival {
             who: who.as_ref(),
-            stamp,
             noticed: Noticed::After(self.seq),
         };
         let may_repeat = !self.links.is_empty();
         let repeat = may_repeat
-            .then(|| self.history.find_repeat(&record, stamp))
+            .then(|| self.history.find_repeat(&record))
             .flatten();
         let accepted = Accepted {
             frames,
             is_repeat: repeat.is_some(),
             plain_members: readers.plain_among(self.members.len()),
             readers,
-            stamp,
             record: needs_record.then(|| record.clone()),
             dropped: self.store(record, arrival, config),
             stored: config.store_history.then(|| (self.name.clone(), who)),

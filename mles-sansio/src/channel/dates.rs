@@ -4,13 +4,32 @@ use super::Channel;
 use crate::api::limits::AHEAD_MAX;
 use crate::api::{Name, Now};
 
+/// The channels that a [`DateCorrection`] applies to.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Scope {
+    /// Every channel.
+    All,
+    /// The channel of this name.
+    Channel(Name),
+}
+
+impl Scope {
+    /// Whether the scope includes a channel.
+    #[must_use]
+    pub fn contains(&self, channel: &str) -> bool {
+        match self {
+            Self::All => true,
+            Self::Channel(name) => **name == *channel,
+        }
+    }
+}
+
 /// New dates for messages that a wrong clock has dated, in the same order (S2.5). All times are in
 /// microseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DateCorrection {
-    /// The channel of the messages. It is empty for all channels, but only after
-    /// [`RestoreTime`](crate::history::Input::RestoreTime).
-    pub channel: Name,
+    /// The channels of the messages.
+    pub scope: Scope,
     /// Later dates are wrong.
     pub latest_right: u64,
     /// How far the latest message was ahead of the clock. All wrong dates become earlier by this.
@@ -38,7 +57,7 @@ impl Channel {
         let dates = self.history.iter().map(|entry| entry.ts);
         let floor = dates.take_while(|ts| *ts <= latest_right).last();
         DateCorrection {
-            channel: self.name.clone(),
+            scope: Scope::Channel(self.name.clone()),
             latest_right,
             ahead: self.last_ts.saturating_sub(now.unix),
             floor: floor.unwrap_or(0),

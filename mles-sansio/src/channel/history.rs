@@ -57,7 +57,6 @@ impl Bounds {
 pub(crate) struct Arrival<'a> {
     /// The name of the rule that has admitted the sender.
     pub(crate) who: Option<&'a Name>,
-    pub(crate) stamp: u64,
     /// For the losses that the entry causes.
     pub(crate) noticed: Noticed,
 }
@@ -92,6 +91,7 @@ impl From<Record> for Dropped {
 impl Entry {
     /// The cost of the entry in the byte limits (M3.5).
     #[must_use]
+    #[doc(hidden)]
     pub fn cost(&self) -> u64 {
         (self.frame.payload.len() + self.uid.len()) as u64 + ENTRY_COST
     }
@@ -142,7 +142,6 @@ struct Stored {
     enveloped: Option<Box<Frame>>,
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
-    stamp: u64,
 }
 
 impl History {
@@ -156,16 +155,12 @@ impl History {
         announces: bool,
         bounds: Bounds,
     ) -> Dropped {
-        let Arrival {
-            who,
-            stamp,
-            noticed,
-        } = arrival;
+        let Arrival { who, noticed } = arrival;
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
             if !announces {
                 self.losses
-                    .record_eviction(Mark::of_entry(&entry, noticed).stamped(stamp)); // V2.1
+                    .record_eviction(Mark::of_entry(&entry, noticed).stamped(entry.stamp)); // V2.1
             }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
@@ -213,7 +208,6 @@ impl History {
                 record: entry,
                 enveloped: None,
                 inserted_at,
-                stamp,
             },
         );
         if self.senders.record(inserted_at, who) {
@@ -250,7 +244,7 @@ impl History {
         let oldest = self.lists[from].pop_front()?;
         self.changes += 1;
         if MESSAGES.contains(&from) {
-            let mark = Mark::of_entry(&oldest.record, noticed).stamped(oldest.stamp);
+            let mark = Mark::of_entry(&oldest.record, noticed).stamped(oldest.record.stamp);
             self.losses.record_eviction(mark); // V2.1
         }
         Some(self.remove(from, oldest))
@@ -377,10 +371,6 @@ impl History {
         self.senders.get(self.find(order)?.inserted_at)
     }
 
-    pub(crate) fn stamp(&self, order: Position) -> Option<u64> {
-        Some(self.find(order)?.stamp)
-    }
-
     fn find(&self, order: Position) -> Option<&Stored> {
         self.lists.iter().find_map(|list| {
             let found = list.binary_search_by(|s| s.record.order().cmp(&order));
@@ -458,7 +448,7 @@ impl Hash for History {
         for list in &self.lists {
             list.len().hash(state);
             for stored in list {
-                stored.record.hash(state);
+                (&stored.record.entry, stored.record.sent).hash(state);
                 rank(stored.inserted_at).hash(state);
             }
         }

@@ -1,9 +1,10 @@
-//! The interface of a client: settings, events, deliveries and notices.
+//! The interface of a client: settings, deliveries and notices.
 
 use core::fmt;
 use core::time::Duration;
 
-use crate::api::{ConnId, Frame, Key, Kind, Name};
+use super::{Device, HistoryOptions};
+use crate::api::{Frame, Key, Kind, Name};
 
 /// Settings of a [`Client`](super::Client).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -53,10 +54,41 @@ pub struct ClientConfig {
     /// The stale session timeout: how long a server may still consider an ended session alive, and
     /// so refuse the next one (J1.4). A server that does not ping notices the end by silence (K1.2).
     pub rival: Duration,
+    /// Close connections that are silent for too long, and confirm messages by pings if the server
+    /// [marks the end of a replay](super::ServerFeatures::marks_live). The runtime must send each
+    /// [`Ping`](super::ClientOutput::Ping), and report [`Heard`](super::ClientInput::Heard),
+    /// [`Pinged`](super::ClientInput::Pinged) and [`Pong`](super::ClientInput::Pong).
+    pub keep_alive: bool,
+    /// Join as `uid-2`, `uid-3` and so on while the uid is in use (4002), instead of ending.
+    /// [`Client::config`](super::Client::config) shows the current uid.
+    pub rename_if_taken: bool,
+    /// [Skip](super::ClientOutput::Skipped) messages that are too big for the server (1009),
+    /// instead of ending.
+    pub skip_too_big: bool,
+    /// Keep the messages that a server with entries has accepted in the last 10 s. If the
+    /// connection ends without a close frame, the server may have crashed before it stored them, so
+    /// the client sends those that the next server lacks. They take up to
+    /// [`ClientConfig::queue_bytes`](Self::queue_bytes) in addition to the queue.
+    pub resend_after_crash: bool,
+    /// Ask for storage reports (V7), which become [`Stored`](super::ClientOutput::Stored) and
+    /// [`NotStored`](super::ClientOutput::NotStored). If the server promises reports, the client
+    /// keeps each message until its report, and sends the message again if the next server lacks it.
+    ///
+    /// The client waits for reports when it finishes, and when the unreported messages exceed both
+    /// [`queue_bytes`](Self::queue_bytes) and 4 MiB. It stops waiting after 30 s
+    /// without a report. Only a [`patient`](Self::patient) client that has lost its
+    /// connection waits longer. A missing report does not change the [`End`](super::End).
+    pub await_stored: bool,
+    /// Use the extension of `spec/history.md`. This enables
+    /// [`Deleted`](super::ClientOutput::Deleted) and [`Advanced`](super::ClientOutput::Advanced).
+    pub history: Option<HistoryOptions>,
+    /// Share the uid with the user's other devices (`spec/devices.md`). Their messages arrive like
+    /// those of any other member.
+    pub device: Option<Device>,
 }
 
 impl ClientConfig {
-    /// Default settings, without a key.
+    /// Default settings, without a key and without optional features.
     #[must_use]
     pub fn new(uid: impl Into<Name>, channel: impl Into<Name>) -> Self {
         Self {
@@ -78,6 +110,13 @@ impl ClientConfig {
             replay_most: Duration::from_secs(60),
             close_timeout: Duration::from_secs(15),
             rival: Duration::from_secs(120),
+            keep_alive: false,
+            rename_if_taken: false,
+            skip_too_big: false,
+            resend_after_crash: false,
+            await_stored: false,
+            history: None,
+            device: None,
         }
     }
 }
@@ -90,52 +129,6 @@ pub enum Goodbye {
     /// No close frame: end of stream, reset, timeout, TLS error, or a violation of RFC 6455 by the
     /// server.
     Lost,
-}
-
-/// One occurrence for the client to handle.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum ClientEvent {
-    /// The dialed WebSocket is open, with the subprotocol.
-    Opened {
-        /// The connection.
-        conn: ConnId,
-    },
-    /// The dial failed.
-    Failed {
-        /// The connection.
-        conn: ConnId,
-        /// Whether a retry is pointless: the certificate is not trusted, or the server does not
-        /// speak Mles. It ends a client that was never connected.
-        lasting: bool,
-    },
-    /// A complete message arrived.
-    Frame {
-        /// The connection that it arrived on.
-        conn: ConnId,
-        /// The message. Text is valid UTF-8.
-        frame: Frame,
-    },
-    /// All frames of [`Send`](super::ClientOutput::Send) for this connection have been written to the transport.
-    Written {
-        /// The connection.
-        conn: ConnId,
-    },
-    /// The connection ended. The runtime forgets it as soon as it has answered the close frame.
-    Closed {
-        /// The connection.
-        conn: ConnId,
-        /// How it ended.
-        how: Goodbye,
-    },
-    /// The user sends a message.
-    Send {
-        /// The message.
-        frame: Frame,
-    },
-    /// The user sends nothing more. The client ends when all messages are confirmed.
-    Finish,
-    /// The deadline of [`Client::next_timeout`](super::Client::next_timeout) has passed.
-    Timeout,
 }
 
 /// A received frame.

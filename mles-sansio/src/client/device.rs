@@ -43,15 +43,10 @@ impl fmt::Debug for Device {
 }
 
 impl Client {
-    pub(super) fn set_device(&mut self, device: Device) {
-        self.device = Some(device);
-        self.header = self.header_for(&self.config.uid);
-    }
-
     /// The header for a uid. If names are so long that the device does not fit, it is left out.
     pub(super) fn header_for(&self, uid: &str) -> Frame {
         let plain = header::compose(uid, &self.config.channel, self.config.key.as_ref());
-        let device = self.device.as_ref();
+        let device = self.config.device.as_ref();
         let with_device = device.and_then(|it| header::with_members(&plain, &it.fields));
         with_device.unwrap_or(plain)
     }

@@ -101,6 +101,7 @@ impl Client {
     /// can last for hours, and receipts wait behind it. The client confirms its messages by
     /// reconnecting, so a runtime need not discard deliveries in order to reach the receipts.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_catching_up(&self) -> bool {
         self.history.is_catching_up
     }
@@ -108,14 +109,12 @@ impl Client {
     /// Whether the server has yet to say how many messages it has accepted (E3.2). No delivery
     /// precedes that answer, so a runtime should read it even if its user accepts nothing.
     #[must_use]
+    #[doc(hidden)]
     pub fn awaits_answer(&self) -> bool {
         matches!(&self.state, State::Open(session) if session.awaits_answer())
     }
 
     pub(super) fn set_history(&mut self, options: HistoryOptions) {
-        if self.was_connected {
-            return;
-        }
         let limited = |number: Option<u64>| number.map(|it| it.min(NUMBER_MAX - 1));
         let is_of_channel = |it: &Position| it.channel() == &*self.config.channel;
         let (mode, last, reached, was_member) = match options.position.filter(is_of_channel) {

@@ -2,47 +2,61 @@
 
 use core::time::Duration;
 
-use super::{ClientEvent, Device, HistoryOptions};
-use crate::api::ConnId;
+use super::Goodbye;
+use crate::api::{ConnId, Frame, Name};
 
-/// One thing that the client has to know. A runtime without optional features needs only
-/// [`Event`](Self::Event).
+/// One thing that the client has to know.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ClientInput {
-    /// Something has happened to the connection, the user sends or finishes, or a deadline has
-    /// passed.
-    Event(ClientEvent),
-    /// Use these options from now on. Pass them before the first connection opens.
-    SetOptions(ClientOptions),
-    /// Use the extension of `spec/history.md`. This has no effect after the first connection has
-    /// opened. It enables [`Deleted`](super::ClientOutput::Deleted) and
-    /// [`Advanced`](super::ClientOutput::Advanced).
-    SetHistory(HistoryOptions),
-    /// Share the uid with the user's other devices, from the next connection on
-    /// (`spec/devices.md`). Their messages arrive like those of any other member.
-    SetDevice(Device),
-    /// Join under this uid, such as the name that the key is bound to (A12.1). It is ignored after
-    /// the first connection has opened, or if the uid is invalid.
-    SetUid(crate::Name),
-    /// The dialed WebSocket is open. Pass this instead of [`ClientEvent::Opened`] if you can read
-    /// the response to the upgrade.
+    /// The dialed WebSocket is open, with the subprotocol.
     Opened {
         /// The connection.
         conn: ConnId,
-        /// What the response announces.
-        features: ServerFeatures,
+        /// What the response to the upgrade announces. `None` if you cannot read that response.
+        features: Option<ServerFeatures>,
     },
-    /// The dial has failed. Pass this instead of [`ClientEvent::Failed`] if the response has the
-    /// HTTP header `Retry-After`.
+    /// The dial failed.
     Failed {
         /// The connection.
         conn: ConnId,
-        /// Whether a retry is pointless, as in [`ClientEvent::Failed`].
+        /// Whether a retry is pointless: the certificate is not trusted, or the server does not
+        /// speak Mles. It ends a client that was never connected.
         lasting: bool,
-        /// How long the server asks the client to wait. The client accepts five minutes at most.
-        retry_after: Duration,
+        /// The response's HTTP header `Retry-After`. The client accepts five minutes at most.
+        retry_after: Option<Duration>,
     },
+    /// A complete message arrived.
+    Frame {
+        /// The connection that it arrived on.
+        conn: ConnId,
+        /// The message. Text is valid UTF-8.
+        frame: Frame,
+    },
+    /// All frames of [`Send`](super::ClientOutput::Send) for this connection have been written to the transport.
+    Written {
+        /// The connection.
+        conn: ConnId,
+    },
+    /// The connection ended. The runtime forgets it as soon as it has answered the close frame.
+    Closed {
+        /// The connection.
+        conn: ConnId,
+        /// How it ended.
+        how: Goodbye,
+    },
+    /// The user sends a message.
+    Send {
+        /// The message.
+        frame: Frame,
+    },
+    /// The user sends nothing more. The client ends when all messages are confirmed.
+    Finish,
+    /// The deadline of [`Client::next_timeout`](super::Client::next_timeout) has passed.
+    Timeout,
+    /// Join under this uid, such as the name that the key is bound to (A12.1). It is ignored after
+    /// the first connection has opened, or if the uid is invalid.
+    SetUid(Name),
     /// Bytes have arrived on the current connection, for example a part of a message. Pass this
     /// before the input that results from the bytes, and before a timeout. It has no outputs.
     Heard,
@@ -56,61 +70,6 @@ pub enum ClientInput {
         /// The connection.
         conn: ConnId,
     },
-}
-
-impl From<ClientEvent> for ClientInput {
-    fn from(event: ClientEvent) -> Self {
-        Self::Event(event)
-    }
-}
-
-impl From<ClientOptions> for ClientInput {
-    fn from(options: ClientOptions) -> Self {
-        Self::SetOptions(options)
-    }
-}
-
-impl From<HistoryOptions> for ClientInput {
-    fn from(options: HistoryOptions) -> Self {
-        Self::SetHistory(options)
-    }
-}
-
-/// Optional behaviour of a client. By default, every option is off.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-#[non_exhaustive]
-pub struct ClientOptions {
-    /// Close connections that are silent for too long, and confirm messages by pings if the server
-    /// [marks the end of a replay](ServerFeatures::marks_live). The runtime must send each
-    /// [`Ping`](super::ClientOutput::Ping), and report [`Heard`](ClientInput::Heard),
-    /// [`Pinged`](ClientInput::Pinged) and [`Pong`](ClientInput::Pong).
-    pub keep_alive: bool,
-    /// Join as `uid-2`, `uid-3` and so on while the uid is in use (4002), instead of ending.
-    /// [`Client::config`](super::Client::config) shows the current uid.
-    pub rename_if_taken: bool,
-    /// [Skip](super::ClientOutput::Skipped) messages that are too big for the server (1009),
-    /// instead of ending.
-    pub skip_too_big: bool,
-    /// Keep the messages that a server with entries has accepted in the last 10 s. If the
-    /// connection ends without a close frame, the server may have crashed before it stored them, so
-    /// the client sends those that the next server lacks. They take up to
-    /// [`ClientConfig::queue_bytes`](super::ClientConfig::queue_bytes) in addition to the queue.
-    pub resend_after_crash: bool,
-    /// Ask for storage reports (V7), which become [`Stored`](super::ClientOutput::Stored) and
-    /// [`NotStored`](super::ClientOutput::NotStored). If the server promises reports, the client
-    /// keeps each message until its report, and sends the message again if the next server lacks it.
-    ///
-    /// The client waits for reports when it finishes, and when the unreported messages exceed both
-    /// [`queue_bytes`](super::ClientConfig::queue_bytes) and 4 MiB. It stops waiting after 30 s
-    /// without a report. Only a [`patient`](super::ClientConfig::patient) client that has lost its
-    /// connection waits longer. A missing report does not change the [`End`](super::End).
-    pub await_stored: bool,
-    /// Whether the runtime sends a ping ahead of queued frames. The pong would confirm those frames
-    /// too early, so the client delays its pings until everything is written.
-    pub(crate) pings_overtake: bool,
-    /// Whether own messages can be announcements. Only the matching of single frames recognises
-    /// those, so the client never matches a replay as a whole.
-    pub(crate) sends_announcements: bool,
 }
 
 /// The optional features that a server announces in its response to the upgrade.

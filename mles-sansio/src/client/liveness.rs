@@ -131,7 +131,8 @@ impl Client {
         if !matches!(session.liveness.ping, Ping::Wanted) || session.close_deadline.is_some() {
             return None;
         }
-        if session.writing && self.options.pings_overtake {
+        // A ping that overtakes queued frames would confirm them too early.
+        if session.writing && self.is_bridge {
             return None;
         }
         session.liveness.ping = Ping::Sent {

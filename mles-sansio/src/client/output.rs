@@ -28,7 +28,7 @@ pub enum ClientOutput {
         frame: Frame,
     },
     /// Send a ping after all earlier frames, and report its [`Pong`](super::ClientInput::Pong). The
-    /// client emits this only with [`keep_alive`](super::ClientOptions::keep_alive).
+    /// client emits this only with [`keep_alive`](super::ClientConfig::keep_alive).
     Ping {
         /// The connection to write to.
         conn: ConnId,
@@ -59,7 +59,7 @@ pub enum ClientOutput {
         why: Refusal,
     },
     /// For the user: a queued message is too big for the server, and the client continues without
-    /// it. The client emits this only with [`skip_too_big`](super::ClientOptions::skip_too_big).
+    /// it. The client emits this only with [`skip_too_big`](super::ClientConfig::skip_too_big).
     Skipped {
         /// The message.
         frame: Frame,
@@ -71,16 +71,16 @@ pub enum ClientOutput {
     /// For the user or a log.
     Notice(ClientNotice),
     /// For the user: the server has deleted these messages. The range may contain messages that the
-    /// client never received, and may be reported again. The client emits this only after
-    /// [`SetHistory`](super::ClientInput::SetHistory).
+    /// client never received, and may be reported again. The client emits this only with
+    /// [`history`](super::ClientConfig::history).
     Deleted(IdRange),
     /// Apply this to the user's [`Position`](super::Position) when the user has taken all earlier
     /// outputs. An advance follows each delivery that has an envelope. The client emits this only
-    /// after [`SetHistory`](super::ClientInput::SetHistory).
+    /// with [`history`](super::ClientConfig::history).
     Advanced(Advance),
     /// For the user: the server has stored the messages at these positions among all queued
     /// messages, from 0. The client emits this only with
-    /// [`await_stored`](super::ClientOptions::await_stored).
+    /// [`await_stored`](super::ClientConfig::await_stored).
     Stored(Range<u64>),
     /// For the user: these messages were delivered, but may not be stored. Each message appears in
     /// at most one `NotStored` or [`Stored`](Self::Stored), and a skipped message in none.

@@ -34,6 +34,7 @@ pub struct Position {
 
 impl Position {
     /// Limit on the text of a position, in bytes.
+    #[doc(hidden)]
     pub const TEXT_MAX: usize = 64 << 10;
 
     /// A position that covers nothing yet.
@@ -74,6 +75,7 @@ impl Position {
     /// Whether the position contains the id of an entry. Only an id shows a server for certain that
     /// it has lost the channel's history since (V2.3).
     #[must_use]
+    #[doc(hidden)]
     pub fn has_id(&self) -> bool {
         !self.reached.origins.is_empty()
     }
@@ -150,6 +152,7 @@ impl Advance {
     }
 
     /// Adds a later change, so that a runtime can keep one value for any number of changes.
+    #[doc(hidden)]
     pub fn merge(&mut self, later: &Self) {
         self.start = self.start.max(later.start);
         for origin in &later.origins {

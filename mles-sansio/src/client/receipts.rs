@@ -23,7 +23,7 @@ impl Client {
         let header = marked_header.filter(|_| self.server_has_entries && !self.has_bad_envelopes);
         let first = self.queue.first();
         let (is_rejoin, history) = (self.was_member, &self.history);
-        let stored = self.options.await_stored;
+        let stored = self.config.await_stored;
         let header =
             header.and_then(|it| self.entries.header(it, first, is_rejoin, history, stored));
         if header.is_none() {
@@ -57,7 +57,7 @@ impl Client {
                 let first_new = session.first_new;
                 // Only earlier connections count: this one has not sent what K could cover.
                 let proved = self.entries.index_after(accepted).min(first_new);
-                self.expect_reports(self.options.await_stored && promises_reports(frame), proved);
+                self.expect_reports(self.config.await_stored && promises_reports(frame), proved);
                 self.confirm_proved(now, proved); // E4.2
                 let resent = first_new.saturating_sub(self.queue.first());
                 let resent = if self.entries.has_sent() { resent } else { 0 };
@@ -79,7 +79,7 @@ impl Client {
                 let written = session.next_to_write;
                 let index = self.entries.index_after(accepted.saturating_sub(1));
                 if is_unstored
-                    && self.options.await_stored
+                    && self.config.await_stored
                     && (self.queue.first()..written).contains(&index)
                 {
                     self.emit(ClientOutput::NotStored(index..index + 1)); // V7.5
@@ -129,7 +129,7 @@ impl Client {
         if self.proved_until >= session.first_written {
             self.proved_until = self.proved_until.max(index);
         }
-        let keeps = self.options.resend_after_crash || self.storage.is_promised;
+        let keeps = self.config.resend_after_crash || self.storage.is_promised;
         if keeps && session.stage != Stage::Bare {
             self.queue.confirm_and_keep(index, now);
             self.await_reports();
@@ -141,7 +141,7 @@ impl Client {
 
     /// Drops the kept messages that neither await a report nor are recent.
     pub(super) fn release_kept(&mut self, now: Instant) {
-        let most = match self.options.resend_after_crash {
+        let most = match self.config.resend_after_crash {
             true => self.config.queue_bytes,
             false => 0,
         };

@@ -80,7 +80,7 @@ impl Client {
             }
         }
         if how == Goodbye::Close(1009)
-            && self.options.skip_too_big
+            && self.config.skip_too_big
             && let Some(longest) = self.longest_unconfirmed().filter(|length| *length > 0)
         {
             self.rejected_length = longest;
@@ -151,7 +151,7 @@ impl Client {
 
     /// Changes to the next variant of the uid, if there is one, and returns its number.
     fn next_uid(&mut self) -> Option<u32> {
-        if !self.options.rename_if_taken {
+        if !self.config.rename_if_taken {
             return None;
         }
         let (stem, count) = &mut self.base_uid;

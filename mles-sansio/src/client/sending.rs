@@ -14,6 +14,7 @@ impl Client {
     /// # Errors
     ///
     /// The reason for a refusal.
+    #[doc(hidden)]
     pub fn accepts(&self, frame: &Frame) -> Result<(), Refusal> {
         let (messages, bytes) = (self.queue.len(), self.queue.bytes());
         if self.finishing || matches!(self.state, State::Ended) {

@@ -182,7 +182,8 @@ impl Client {
             Some(false) | None => None,
         };
         let marked = header.is_some();
-        let as_whole = marked && !self.options.sends_announcements;
+        // Only the matching of single frames recognises own announcements.
+        let as_whole = marked && !self.is_bridge;
         let mut replay = Replay::new(self.has_joined, as_whole, self.queue.first(), &self.seen);
         replay.gap_reported = !self.was_member && self.entries.reached.start.is_none();
         let (stage, header) = match self.ask_for_entries(header.as_ref()) {
@@ -201,8 +202,8 @@ impl Client {
         self.has_joined = true;
         self.state = State::Open(Session {
             conn,
-            liveness: Liveness::new(now, marked && self.options.keep_alive),
-            liveness_reported: self.options.keep_alive,
+            liveness: Liveness::new(now, marked && self.config.keep_alive),
+            liveness_reported: self.config.keep_alive,
             opened: now,
             stage,
             end_is_marked: marked,

@@ -79,12 +79,16 @@ mod tests {
     fn renewing_a_kept_channel_ends_at_the_largest_date() {
         let mut config = Config::default();
         config.peering.key = Key::new(b"peers");
+        let all = Retentions::new([(Channels::Prefix("".into()), Retention::Forever)].into());
+        config.archive = Some(history::Archive {
+            retentions: all.into(),
+            ..Default::default()
+        });
         let mut node = Node::new(config, &Seed([1; 32]));
         let now = Now {
             unix: u64::MAX,
             ..Now::default()
         };
-        let all = Retentions::new([(Channels::Prefix("".into()), Retention::Forever)].into());
         let entry = Entry {
             origin: NodeId(2),
             seq: 1,
@@ -94,7 +98,6 @@ mod tests {
         };
         let channel = "room".into();
         for input in [
-            Input::History(history::Input::Enable(all.into())),
             Input::Restore {
                 channel,
                 record: entry.into(),

@@ -4,23 +4,16 @@ use alloc::boxed::Box;
 use core::time::Duration;
 
 use super::Context;
-use crate::Arc;
-use crate::api::{GroupId, Now, Output};
+use crate::api::{Config, GroupId, Now, Output};
 use crate::channel::DateCorrection;
 use crate::history::protection::Profile;
 use crate::history::repair::RecentHoles;
-use crate::history::{self, Retention, Retentions};
+use crate::history::{self, RepairRole, Retention};
 
-/// What the runtime has enabled of [`history`], and what this run has seen that matters to it.
+/// What this run has seen that matters to [`history`].
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Archive {
-    /// `None` until the runtime enables [`history`].
-    pub(crate) retentions: Option<Arc<Retentions>>,
-    /// Whether the runtime answers [`history::Output::Commit`].
-    pub(crate) reports_storage: bool,
-    /// Whether the runtime reads its archive for feeds.
-    pub(crate) serves_feeds: bool,
-    /// Whether the runtime has passed [`history::Input::EnableRepair`], and has an archive of its own.
+pub(crate) struct ArchiveState {
+    /// Whether the runtime takes part in repair, and has an archive of its own.
     pub(crate) repairs: bool,
     pub(crate) is_replica: bool,
     /// `None` until the runtime passes [`history::Input::Describe`].
@@ -36,6 +29,18 @@ pub(crate) struct Archive {
     pub(crate) recent_holes: RecentHoles,
 }
 
+impl ArchiveState {
+    pub(super) fn new(config: &Config) -> Self {
+        let role = config.archive.as_ref().and_then(|archive| archive.repair);
+        let role = role.filter(|_| config.keeps_channels());
+        Self {
+            repairs: role.is_some(),
+            is_replica: role == Some(RepairRole::Replica),
+            ..Self::default()
+        }
+    }
+}
+
 impl Context {
     /// A replica without a link protects nothing, so it dials more often than U1.3 says.
     pub(crate) fn dial_wait_max(&self, has_link: bool) -> Duration {
@@ -47,20 +52,13 @@ impl Context {
 
     /// The retention of a channel, if it is kept.
     pub(crate) fn retention(&self, group: GroupId) -> Option<Retention> {
-        let retentions = self
-            .archive
-            .retentions
-            .as_ref()
-            .filter(|it| !it.keeps_nothing())?;
+        let retentions = self.config.retentions().filter(|it| !it.keeps_nothing())?;
         retentions.kept(&self.channels.get(group)?.name)
     }
 
     /// The retention of a channel, if it is kept in this server's own archive.
     pub(crate) fn local_retention(&self, group: GroupId) -> Option<Retention> {
-        self.archive
-            .retentions
-            .as_ref()
-            .filter(|it| !it.is_remote())?;
+        self.config.retentions().filter(|it| !it.is_remote())?;
         self.retention(group)
     }
 
@@ -78,10 +76,9 @@ impl Context {
     /// Whether feeds can get the older messages of a channel from the archive.
     pub(crate) fn is_archived_for_feeds(&self, channel: &str) -> bool {
         let retentions = self
-            .archive
-            .retentions
-            .as_ref()
-            .filter(|rules| self.archive.serves_feeds && !rules.is_remote());
+            .config
+            .retentions()
+            .filter(|rules| self.config.serves_feeds() && !rules.is_remote());
         retentions
             .and_then(|rules| rules.kept(channel))
             .is_some_and(Retention::keeps_older)
@@ -151,7 +148,7 @@ impl Context {
 
     /// Emits an output of [`history`], if the runtime has enabled those.
     pub(crate) fn emit_history(&mut self, output: history::Output) {
-        if self.archive.retentions.is_some() {
+        if self.config.archive.is_some() {
             self.out.emit(Output::History(output));
         }
     }

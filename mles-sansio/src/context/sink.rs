@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 
 use super::timers::Timers;
-use crate::api::{CloseReason, Closing, ConnId, Notice, Output, Stats, Violation};
+use crate::api::{CloseReason, ConnId, Notice, Output, Stats, Violation};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sink {
@@ -24,8 +24,7 @@ impl Sink {
         self.emit(Output::Notice(notice));
     }
 
-    pub(crate) fn close(&mut self, conn: ConnId, why: impl Into<CloseReason>) {
-        let why = why.into();
+    pub(crate) fn close(&mut self, conn: ConnId, why: CloseReason) {
         self.emit(Output::Close { conn, why });
     }
 
@@ -36,7 +35,7 @@ impl Sink {
 
     pub(crate) fn close_for_violation(&mut self, conn: ConnId, violation: Violation) {
         self.report_violation(conn, violation);
-        self.close(conn, Closing::Violation(violation));
+        self.close(conn, CloseReason::Violation(violation));
     }
 
     /// The runtime broke the contract: a panic with debug assertions, otherwise a notice.

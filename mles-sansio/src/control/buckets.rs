@@ -53,7 +53,7 @@ pub(crate) struct Terms {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Buckets {
-    pub(crate) default_rate: SendRate,
+    default_rate: SendRate,
     pairs: BTreeMap<Account, Pair>,
     addresses: usize,
     next_sweep: Instant,
@@ -77,6 +77,13 @@ struct Streak {
 }
 
 impl Buckets {
+    pub(crate) fn new(default_rate: SendRate) -> Self {
+        Self {
+            default_rate,
+            ..Self::default()
+        }
+    }
+
     /// The account of a client, if it has a rate.
     #[inline]
     pub(crate) fn account(
@@ -191,7 +198,6 @@ impl Buckets {
     }
 
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        self.default_rate.hash(state);
         for (account, pair) in &self.pairs {
             let missing = pair.full_at.map(|at| at.saturating_sub(nanos(now)));
             (account, missing, pair.next_report.since(now)).hash(state);

@@ -27,6 +27,7 @@ pub struct Cursor {
 impl Cursor {
     /// The cursor of a message with this time stamp. A server gives a message that has arrived late another cursor.
     #[must_use]
+    #[doc(hidden)]
     pub fn of(channel: &str, id: EntryId, ts: u64) -> Self {
         let mut hasher = SipHasher24::new_with_keys(id.server, 0);
         hasher.write(channel.as_bytes());
@@ -65,6 +66,7 @@ impl Cursor {
 
     /// The cursor before the first message of a time, in microseconds since 1970.
     #[must_use]
+    #[doc(hidden)]
     pub fn at_time(ts: u64) -> Self {
         let ts = ts.min(NUMBER_MAX - 1);
         Self { ts, hash: 0 }
@@ -86,6 +88,7 @@ impl Cursor {
 
     /// Its time, in microseconds since 1970. For a message that has arrived late, this is after the message's date.
     #[must_use]
+    #[doc(hidden)]
     pub fn ts(self) -> u64 {
         self.ts - self.run().map_or(0, |_| STAMP_MAX)
     }

@@ -115,7 +115,8 @@ pub(crate) fn confirmation(cursor: Cursor, has_gap: bool) -> Frame {
 }
 
 /// A message with the envelope of a feed (Z2.2).
-pub(crate) fn entry(stamps: &Stamps, channel: &str, record: &Record, stamp: u64) -> Frame {
+pub(crate) fn entry(stamps: &Stamps, channel: &str, record: &Record) -> Frame {
+    let stamp = record.stamp;
     let payload = &record.frame.payload;
     let mut line = envelope::entry_fields(record, channel.len() + FIELDS_LENGTH + payload.len());
     line.push_str(r#","channel":""#);

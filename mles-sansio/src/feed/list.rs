@@ -45,6 +45,7 @@ impl List {
     /// # Errors
     ///
     /// The number of patterns, or a name, is invalid.
+    #[doc(hidden)]
     pub fn new(patterns: Vec<Channels>) -> Result<Self, InvalidList> {
         if !(1..=PATTERNS_MAX).contains(&patterns.len()) {
             return Err(InvalidList::Length);
@@ -81,12 +82,14 @@ impl List {
 
     /// The patterns, in their order.
     #[must_use]
+    #[doc(hidden)]
     pub fn patterns(&self) -> &[Channels] {
         &self.0
     }
 
     /// Whether a pattern matches this channel.
     #[must_use]
+    #[doc(hidden)]
     pub fn matches(&self, channel: &str) -> bool {
         self.0.iter().any(|pattern| pattern.selects(channel))
     }

@@ -97,7 +97,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         .messages
         .iter()
         .filter(|message| fetch.stubs.is_none() && message.stub.is_some())
-        .map(Archived::stamp);
+        .map(|message| message.record.arrival());
     fetched.found = holes.iter().map(|hole| hole.found).chain(unavailable).max();
     fetched.has_hole = has_expired || is_unplaced || !holes.is_empty();
     holes.retain(|hole| hole.kind != HoleKind::PayloadExpired);
@@ -135,7 +135,7 @@ fn is_overtaken<R: Rows>(rows: &R, fetch: &Fetch) -> Result<bool, R::Error> {
     for &id in &fetch.since {
         rows.scan(Scan::from_id(id).backward(), &mut |row| {
             if row.record.id().server == id.server {
-                passed = passed.max(row.stamp());
+                passed = passed.max(row.record.arrival());
             }
             ControlFlow::Break(())
         })?;

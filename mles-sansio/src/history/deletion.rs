@@ -51,6 +51,7 @@ impl IdRange {
 
     /// Parses the JSON object that [`Display`](fmt::Display) writes.
     #[must_use]
+    #[doc(hidden)]
     pub fn parse(object: &str) -> Option<Self> {
         let [server, low, high] = json::members(object, ["server", "low", "high"]).ok()?;
         let (server, low) = (server?.into_string()?, low?.into_number()?);
@@ -123,6 +124,7 @@ impl Deletion {
     }
 
     /// Adds the number that a sender had for one of the deleted messages.
+    #[doc(hidden)]
     pub fn add_sent(&mut self, sent: Sent) {
         if let Some(known) = self.sent.iter_mut().find(|it| it.sender == sent.sender) {
             known.number = known.number.max(sent.number);
@@ -134,6 +136,7 @@ impl Deletion {
     /// Identifies the channel and the range. The digest of several records is the exclusive or of
     /// their digests (V3.6).
     #[must_use]
+    #[doc(hidden)]
     pub fn digest(&self) -> u64 {
         let IdRange { server, low, high } = self.range;
         envelope::sender(&format!("{server:012x} {low} {high} {}", self.channel))

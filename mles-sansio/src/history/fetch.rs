@@ -79,6 +79,7 @@ pub struct Fetch {
 impl Fetch {
     /// A request for all messages of a channel. A runtime uses it to read for another server.
     #[must_use]
+    #[doc(hidden)]
     pub fn new(channel: Name) -> Self {
         Self::with_purpose(Purpose::Foreign, channel)
     }
@@ -106,6 +107,7 @@ impl Fetch {
 
     /// Whether the request is for a peer. The answer must then contain [`Fetched::missing`].
     #[must_use]
+    #[doc(hidden)]
     pub fn is_for_link(&self) -> bool {
         matches!(self.id.0, Purpose::Link(..))
     }
@@ -121,6 +123,7 @@ impl Fetch {
     /// Whether the request is for [`Fetched::survey`]. If it has `last`, the answer must also contain
     /// the messages of a [refill](Self::is_refill).
     #[must_use]
+    #[doc(hidden)]
     pub fn is_survey(&self) -> bool {
         matches!(self.id.0, Purpose::Survey(_))
     }
@@ -128,6 +131,7 @@ impl Fetch {
     /// Whether the request is for an evicted window. The answer must then contain the *newest*
     /// messages that fit, at most `last`, oldest first. The newest one is never replaced by a stub.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_refill(&self) -> bool {
         matches!(self.id.0, Purpose::Refill(_))
     }
@@ -135,6 +139,7 @@ impl Fetch {
     /// Whether the request asks for a message that the archive has only just been given (V1.6).
     /// Its answer waits for the disk, and should not delay other requests.
     #[must_use]
+    #[doc(hidden)]
     pub fn awaits_commit(&self) -> bool {
         matches!(self.id.0, Purpose::LiveStub(..))
     }
@@ -192,6 +197,7 @@ impl Fetched {
 
     /// An answer without messages.
     #[must_use]
+    #[doc(hidden)]
     pub fn new(fetch: &Fetch, progress: Progress) -> Self {
         Self {
             id: fetch.id,
@@ -212,6 +218,7 @@ impl Fetched {
     /// that would otherwise miss messages, for up to 10 minutes. For all other requests,
     /// this is the same as [`failed`](Self::failed).
     #[must_use]
+    #[doc(hidden)]
     pub fn unreachable(id: FetchId) -> Self {
         Self {
             may_recover: true,
@@ -264,24 +271,9 @@ pub struct Archived {
     pub follows_hole: bool,
     /// Whether the archive got the same message earlier, under another id. Readers get only that copy (V7.6).
     pub is_repeat: bool,
-    /// The stamp if the message is late, or else 0.
-    pub(crate) late_stamp: u64,
 }
 
 impl Archived {
-    /// The message's place in the order of arrival. It equals the date, unless the message has arrived late.
-    #[must_use]
-    pub fn stamp(&self) -> u64 {
-        self.late_stamp.max(self.record.ts)
-    }
-
-    /// The same message with a stamp from [`Output::Stamp`](super::Output::Stamp).
-    #[must_use]
-    pub fn stamped(mut self, stamp: u64) -> Self {
-        self.late_stamp = if stamp > self.record.ts { stamp } else { 0 };
-        self
-    }
-
     /// Replaces a payload above `stubs` by a stub. Returns the size that the payload has after it is loaded.
     #[inline]
     pub(crate) fn apply_stubs(&mut self, stubs: Option<u64>) -> u64 {
@@ -303,6 +295,7 @@ impl Archived {
     /// Whether the payload is left out, although it is not above `stubs`.
     #[inline]
     #[must_use]
+    #[doc(hidden)]
     pub fn lacks_payload(&self, stubs: Option<u64>) -> bool {
         self.stub
             .is_some_and(|stub| stubs.is_none_or(|most| stub.size <= most))
@@ -316,7 +309,6 @@ impl From<Record> for Archived {
             stub: None,
             follows_hole: false,
             is_repeat: false,
-            late_stamp: 0,
         }
     }
 }
@@ -346,6 +338,7 @@ impl Stub {
 
     /// The stub for a payload that the archive should have.
     #[must_use]
+    #[doc(hidden)]
     pub fn lost(size: u64) -> Self {
         Self {
             size,

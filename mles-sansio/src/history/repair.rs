@@ -253,12 +253,14 @@ pub(super) fn answer<R: Rows>(
 impl Fetch {
     /// Whether the request is for [`answer_names`].
     #[must_use]
+    #[doc(hidden)]
     pub fn is_for_names(&self) -> bool {
         matches!(self.repair.as_deref(), Some(Query::Names(_)))
     }
 
     /// Whether the node is about to ask a peer for copies. A runtime that has no room for large payloads sets `stubs`.
     #[must_use]
+    #[doc(hidden)]
     pub fn precedes_copies(&self) -> bool {
         matches!(self.repair.as_deref(), Some(Query::Inventory { .. }))
     }

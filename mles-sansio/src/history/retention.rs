@@ -59,6 +59,7 @@ impl Retention {
 
     /// Whether the archive has more messages of the channel than its newest.
     #[must_use]
+    #[doc(hidden)]
     pub fn keeps_older(self) -> bool {
         matches!(self, Self::For(_) | Self::Forever)
     }
@@ -104,6 +105,7 @@ impl Retentions {
     /// The same rules for a server that reads the archive of another server. Its node sends requests
     /// only for clients, and does not stay joined to kept channels.
     #[must_use]
+    #[doc(hidden)]
     pub fn into_remote(mut self) -> Self {
         self.is_remote = true;
         self
@@ -111,23 +113,27 @@ impl Retentions {
 
     /// Whether another server has the archive.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_remote(&self) -> bool {
         self.is_remote
     }
 
     /// The rules, in their original order.
+    #[doc(hidden)]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &(Channels, Retention)> {
         self.rules.iter()
     }
 
     /// Whether no rule keeps anything.
     #[must_use]
+    #[doc(hidden)]
     pub fn keeps_nothing(&self) -> bool {
         self.rules.iter().all(|(_, it)| *it == Retention::Off)
     }
 
     /// The retention of the rule that matches a channel, which may be [`Retention::Off`].
     #[must_use]
+    #[doc(hidden)]
     pub fn of(&self, channel: &str) -> Option<Retention> {
         if ReservedName::of(channel) == Some(ReservedName::Personal) {
             return None; // Y3.4

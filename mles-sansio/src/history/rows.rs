@@ -19,6 +19,7 @@ pub struct Position {
 
 impl Position {
     /// After every message.
+    #[doc(hidden)]
     pub const END: Self = Self::before_time(i64::MAX as u64);
 
     /// The position of the message with this time and id.
@@ -29,6 +30,7 @@ impl Position {
 
     /// Before the first message of a time.
     #[must_use]
+    #[doc(hidden)]
     pub const fn before_time(ts: u64) -> Self {
         Self::new(
             ts,
@@ -106,7 +108,7 @@ pub struct Scan {
 impl Scan {
     /// In ascending order of ids.
     #[must_use]
-    pub fn from_id(id: EntryId) -> Self {
+    pub(crate) fn from_id(id: EntryId) -> Self {
         Self {
             is_by_id: true,
             ..Self::from_position(Position::new(0, id))
@@ -115,6 +117,7 @@ impl Scan {
 
     /// In ascending order of positions.
     #[must_use]
+    #[doc(hidden)]
     pub fn from_position(from: Position) -> Self {
         Self {
             from,
@@ -125,7 +128,7 @@ impl Scan {
 
     /// In descending order instead.
     #[must_use]
-    pub fn backward(self) -> Self {
+    pub(crate) fn backward(self) -> Self {
         Self {
             is_backward: true,
             ..self
@@ -177,6 +180,7 @@ pub trait Rows {
     /// For a runtime that [stores stamps](super::Input::RestoreStamps): like [`scan`](Self::scan) by position, but only
     /// for the rows whose stamp is above their date, and with the stamp in place of the date. Rows that are dated before
     /// `floor` are left out.
+    #[doc(hidden)]
     fn scan_late(
         &self,
         _scan: Scan,
@@ -187,6 +191,7 @@ pub trait Rows {
     }
 
     /// The highest stamp of such a row that a retention or a size limit has removed, or 0.
+    #[doc(hidden)]
     fn removed_stamp(&self) -> Result<u64, Self::Error> {
         Ok(0)
     }
@@ -203,6 +208,7 @@ pub trait Rows {
 
     /// For repair: passes the tombstones that end at or after an id to `visit`, in ascending order, until it breaks. No
     /// two of them may overlap or touch.
+    #[doc(hidden)]
     fn tombstones(
         &self,
         _from: EntryId,
@@ -213,11 +219,13 @@ pub trait Rows {
 
     /// For repair: the time of the deleted message that followed a skipped number, if the archive had that message's row
     /// and no hole from that number on. `None` is always safe, but a peer's needless hole may then stay.
+    #[doc(hidden)]
     fn deleted_after(&self, _id: EntryId) -> Result<Option<u64>, Self::Error> {
         Ok(None)
     }
 
     /// For repair: whether the archive has removed anything to stay within its present size limit.
+    #[doc(hidden)]
     fn has_been_full(&self) -> Result<bool, Self::Error> {
         Ok(false)
     }

@@ -42,8 +42,6 @@ pub(crate) struct Stamps {
     pub(crate) doubted: u64,
     /// The same for single channels.
     pub(crate) changes: BTreeMap<Name, Change>,
-    /// The stamp of the next restored entry, if that entry is late.
-    pub(crate) announced: Option<u64>,
     /// Whether the clock has jumped forward since the last entry.
     pub(crate) has_jumped: bool,
 }

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Node;
-use crate::api::{BridgeId, Closing, ConnId, GroupId, NodeId, Notice, Output};
+use crate::api::{BridgeId, CloseReason, ConnId, GroupId, NodeId, Notice, Output};
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::session::Joiner;
 use crate::wire::header;
@@ -82,9 +82,9 @@ impl Node {
             if !accepted.is_repeat {
                 self.bridges.send(cx, group, &record, sender.bridge());
                 self.subscribers.accept(cx, group, &record, link.is_some());
-                self.send_to_observers(group, &record, accepted.stamp, accepted.readers);
+                self.send_to_observers(group, &record, accepted.readers);
             }
-            self.emit_store(group, record, accepted.stamp, accepted.stored, link);
+            self.emit_store(group, record, accepted.stored, link);
         }
         self.release_stubs(group, accepted.readers);
         if accepted.waiting_costs_too_much {
@@ -102,7 +102,7 @@ impl Node {
         // The messages of waiting sessions are recognised by the former id (W1.4).
         self.sessions.end_all_waiting(cx);
         for conn in self.peering.connections().collect::<BTreeSet<_>>() {
-            self.peering.close(cx, conn, Closing::Restarting);
+            self.peering.close(cx, conn, CloseReason::Restarting);
         }
         let origins = cx.config.peering.origins;
         cx.channels.start_new_origin(cx.node_id, origins);

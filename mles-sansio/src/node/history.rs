@@ -4,7 +4,7 @@ use alloc::string::String;
 use core::time::Duration;
 
 use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
-use crate::api::{Entry, GroupId, LagCause, Name, NodeId, Notice, Now, Record};
+use crate::api::{GroupId, LagCause, Name, NodeId, Notice, Now, Record};
 use crate::channel::channels::Eviction;
 use crate::channel::{Arrival, Noticed};
 use crate::context::{Deadline, Work};
@@ -16,7 +16,7 @@ use crate::wire::header::announces;
 /// Time between two reports that the budget has evicted a message.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// The place of an entry among those of all channels, for [`Node::stored_after`].
+/// The place of an entry among those of all channels, for [`Node::records_after`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StoredAt {
     group: GroupId,
@@ -27,15 +27,6 @@ impl Node {
     /// The history of all channels after an entry, or from the start, each entry with its channel. A
     /// store compares itself with it, in several steps: between them, entries may come and go. One
     /// that is in the history from the first step to the last is never left out.
-    pub fn stored_after(
-        &self,
-        last: Option<StoredAt>,
-    ) -> impl Iterator<Item = (StoredAt, &Name, &Entry)> {
-        let records = self.records_after(last);
-        records.map(|(at, channel, record)| (at, channel, &record.entry))
-    }
-
-    /// The same, for a store that keeps [`Sent`](crate::Sent), too.
     pub fn records_after(
         &self,
         last: Option<StoredAt>,
@@ -56,21 +47,14 @@ impl Node {
     /// The name of the rule that has admitted the sender of an entry, if this run has accepted the
     /// entry from a client.
     #[must_use]
+    #[doc(hidden)]
     pub fn who(&self, at: StoredAt) -> Option<&Name> {
         self.cx.channels.get(at.group)?.history.who(at.order)
     }
 
-    /// The [stamp](crate::history::Output::Stamp) of an entry in the history. For any other entry, this is its date.
-    #[must_use]
-    pub fn stamp(&self, channel: &str, entry: &Entry) -> u64 {
-        let channel = self.cx.channels.by_name(channel);
-        channel
-            .and_then(|channel| channel.history.stamp(entry.order()))
-            .unwrap_or(entry.ts)
-    }
-
     /// What a store keeps for [`StoredStamps`](crate::history::StoredStamps). `None` unless the runtime stores stamps.
     #[must_use]
+    #[doc(hidden)]
     pub fn stamps(&self) -> Option<String> {
         let stamps = &self.cx.stamps;
         stamps
@@ -79,13 +63,7 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(
-        &mut self,
-        channel: &Name,
-        mut entry: Record,
-        stamp: u64,
-        noticed: Noticed,
-    ) {
+    pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record, noticed: Noticed) {
         let now = self.cx.now;
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
@@ -152,22 +130,14 @@ impl Node {
             }
             // Z3.5: another run may have stamped the origin's previous message.
             let previous = message_ts.map_or(0, |_| channel.history.previous_stamp(&entry));
-            let stamp = stamp.max(entry.ts).max(previous);
-            self.cx.stamps.raise(stamp);
+            entry.stamp = entry.arrival().max(previous);
+            self.cx.stamps.raise(entry.stamp);
             let for_links = (!channel.links.is_empty()).then(|| entry.clone());
             let repeat = may_repeat
-                .then(|| channel.history.find_repeat(&entry, stamp))
+                .then(|| channel.history.find_repeat(&entry))
                 .flatten();
             let who = None;
-            let dropped = channel.store(
-                entry,
-                Arrival {
-                    who,
-                    stamp,
-                    noticed,
-                },
-                config,
-            );
+            let dropped = channel.store(entry, Arrival { who, noticed }, config);
             if let Some(repeat) = repeat {
                 channel.history.hide(repeat);
             }
@@ -218,7 +188,7 @@ impl Node {
                 Eviction::PinnedBy(conn) if self.sessions.is_replay_new(conn) => break, // J3.5
                 Eviction::PinnedBy(conn) => {
                     // If one channel fills the budget, the client's next replay would fail in the same way.
-                    needs_room = self.cx.archive.retentions.is_some()
+                    needs_room = self.cx.config.archive.is_some()
                         && self.cx.channels.is_full(&self.cx.config)
                         && !needs_room;
                     self.sessions

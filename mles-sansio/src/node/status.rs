@@ -1,7 +1,7 @@
 //! What a runtime can read of a node.
 
 use super::Node;
-use crate::api::{Config, ConnId, Entry, NodeId, Stats};
+use crate::api::{Config, ConnId, NodeId, Record, Stats};
 
 impl Node {
     /// The node id, which is the origin of the messages that the node accepts.
@@ -29,6 +29,7 @@ impl Node {
 
     /// The node at the other end of a link; `None` if the connection is not a link.
     #[must_use]
+    #[doc(hidden)]
     pub fn link(&self, conn: ConnId) -> Option<NodeId> {
         self.peering.links.node(conn)
     }
@@ -57,10 +58,10 @@ impl Node {
     }
 
     /// The history of a channel, messages and announcements, oldest first.
-    pub fn history(&self, channel: &str) -> impl Iterator<Item = &Entry> {
+    pub fn history(&self, channel: &str) -> impl Iterator<Item = &Record> {
         let channel = self.cx.channels.by_name(channel);
         channel
             .into_iter()
-            .flat_map(|channel| channel.history.iter().map(|record| &record.entry))
+            .flat_map(|channel| channel.history.iter())
     }
 }

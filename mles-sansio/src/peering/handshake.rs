@@ -6,20 +6,14 @@ use alloc::vec::Vec;
 use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
 use super::{Dialed, Effect, PATH_MAX, Peering};
 use crate::api::{
-    Closing, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Trouble, Violation,
+    CloseReason, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Trouble, Violation,
 };
 use crate::context::{Context, Deadline};
 use crate::wire::auth;
-use crate::wire::link_frame::{self, ExtensionFields, Handshake, LinkFrame, Offers};
+use crate::wire::link_frame::{self, Handshake, LinkFrame, Offers};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
-
-/// The handshake of the other end, with the extensions that it announces.
-struct Hello {
-    handshake: Handshake,
-    offers: Offers,
-}
 
 impl Peering {
     /// Handles the handshake of a peer that dialed this node (O1.3).
@@ -30,14 +24,13 @@ impl Peering {
         peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
     ) {
-        let (Hello { handshake, offers }, nonces, source) =
-            match self.check_opening(cx, peer_upgrade, frame) {
-                Ok(good) => good,
-                Err(violation) => return cx.out.close_for_violation(conn, violation),
-            };
+        let (handshake, nonces, source) = match self.check_opening(cx, peer_upgrade, frame) {
+            Ok(good) => good,
+            Err(violation) => return cx.out.close_for_violation(conn, violation),
+        };
         self.send_handshake(cx, conn, nonces, false);
         if handshake.probe {
-            return cx.out.close(conn, Closing::Unneeded); // O1.10
+            return cx.out.close(conn, CloseReason::Unneeded); // O1.10
         }
         let upstream = self.links.upstream;
         let links = self.links.by_conn.iter();
@@ -48,7 +41,7 @@ impl Peering {
         for stale in stale {
             self.close_for_violation(cx, stale, Violation::LinkReplaced); // O1.6
         }
-        self.open_link(cx, conn, &handshake, offers, None, source);
+        self.open_link(cx, conn, &handshake, None, source);
     }
 
     fn check_opening(
@@ -56,13 +49,12 @@ impl Peering {
         cx: &mut Context,
         peer_upgrade: Option<(Nonces, Source)>,
         frame: &Frame,
-    ) -> Result<(Hello, Nonces, Source), Violation> {
+    ) -> Result<(Handshake, Nonces, Source), Violation> {
         if !cx.config.peering.takes_peers() {
             return Err(Violation::PeerRefused); // H4.3
         }
         let (nonces, source) = peer_upgrade.ok_or(Violation::PeerWithoutNonce)?; // O1.1
-        let hello = self.check_handshake(cx, nonces, frame)?;
-        let handshake = &hello.handshake;
+        let handshake = self.check_handshake(cx, nonces, frame)?;
         // R1.1: a link from a node above this one would close a ring.
         if self.path.contains(&handshake.uid) {
             // R1.6: a probe does not imply that the path is outdated.
@@ -76,7 +68,7 @@ impl Peering {
         if !handshake.probe && self.links.by_conn.len() - replaced >= cx.config.peering.links {
             return Err(Violation::TooManyLinks); // O1.9
         }
-        Ok((hello, nonces, source))
+        Ok((handshake, nonces, source))
     }
 
     /// The checks of both ends (O1.4, O1.7, R1.1, R1.7), in the order of O1.11.
@@ -85,8 +77,8 @@ impl Peering {
         cx: &Context,
         nonces: Nonces,
         frame: &Frame,
-    ) -> Result<Hello, Violation> {
-        let Some((LinkFrame::Handshake(handshake), fields)) = link_frame::parse_all(frame) else {
+    ) -> Result<Handshake, Violation> {
+        let Some(LinkFrame::Handshake(handshake)) = link_frame::parse(frame) else {
             return Err(Violation::LinkFrame);
         };
         let (uid, channel) = (format!("{}", handshake.uid), &handshake.channel);
@@ -104,8 +96,7 @@ impl Peering {
         if handshake.path.len() > PATH_MAX {
             return Err(Violation::PathTooLong);
         }
-        let offers = fields.offers;
-        Ok(Hello { handshake, offers })
+        Ok(handshake)
     }
 
     fn send_handshake(&self, cx: &mut Context, conn: ConnId, nonces: Nonces, probe: bool) {
@@ -119,12 +110,12 @@ impl Peering {
             ts: cx.now.unix,
             max: cx.config.peering.max_payload,
             probe,
+            offers: match probe {
+                true => Offers::default(),
+                false => Offers::of_node(cx),
+            },
         };
-        let mut fields = ExtensionFields::default();
-        if !probe {
-            fields.offers = Offers::of_node(cx);
-        }
-        let frames = LinkFrame::Handshake(handshake).compose_with(fields).into();
+        let frames = LinkFrame::Handshake(handshake).compose().into();
         cx.out.emit(Output::Send { conn, frames });
     }
 
@@ -138,7 +129,7 @@ impl Peering {
         source: Source,
     ) {
         let Some(probe) = self.dialer.dial_opened(peer) else {
-            return cx.out.close(conn, Closing::Unneeded);
+            return cx.out.close(conn, CloseReason::Unneeded);
         };
         let deadline = cx.now.mono + cx.config.peering.handshake_timeout;
         cx.out.timers.arm(deadline, Deadline::Header(conn)); // O1.8
@@ -161,8 +152,8 @@ impl Peering {
         frame: &Frame,
     ) {
         let (conn, peer, probe) = (dialed.conn, dialed.peer, dialed.probe);
-        let Hello { handshake, offers } = match self.check_handshake(cx, dialed.nonces, frame) {
-            Ok(hello) => hello,
+        let handshake = match self.check_handshake(cx, dialed.nonces, frame) {
+            Ok(handshake) => handshake,
             Err(violation) => {
                 self.dialer
                     .report(&mut cx.out, peer, Trouble::Violated(violation));
@@ -176,7 +167,7 @@ impl Peering {
             if probe {
                 // It has the same root, or will have it as soon as its path arrives.
                 self.dialer.mark_same_tree(&mut self.situation(cx), peer);
-                return self.close(cx, conn, Closing::Unneeded);
+                return self.close(cx, conn, CloseReason::Unneeded);
             }
             // The upstream has replaced the former link with this one (O1.6).
             if let Some(former) = self.links.upstream {
@@ -189,7 +180,7 @@ impl Peering {
             if is_below || end.is_none() && self.keeps_apart(cx, root) {
                 self.dialer.mark_same_tree(&mut self.situation(cx), peer);
             }
-            self.close(cx, conn, Closing::Unneeded);
+            self.close(cx, conn, CloseReason::Unneeded);
             if probe && !is_below && wanted {
                 self.dialer.dial_other_tree(&mut self.situation(cx), peer); // G1.2
             }
@@ -197,7 +188,7 @@ impl Peering {
         }
         self.end_handshake(cx, conn);
         self.dialer.dial_succeeded(&mut self.situation(cx), peer);
-        self.open_link(cx, conn, &handshake, offers, Some(peer), dialed.source);
+        self.open_link(cx, conn, &handshake, Some(peer), dialed.source);
         if end == Some(LinkEnd::Upper) {
             self.turn_link(cx, conn); // G2.2
             return self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
@@ -211,7 +202,6 @@ impl Peering {
         cx: &mut Context,
         conn: ConnId,
         handshake: &Handshake,
-        offers: Offers,
         peer: Option<PeerId>,
         source: Source,
     ) {
@@ -253,7 +243,7 @@ impl Peering {
             catch_ups: Default::default(),
             pause: Default::default(),
         };
-        self.links.start_extensions(cx, &mut link, offers);
+        self.links.start_extensions(cx, &mut link, handshake.offers);
         if link.has_work() {
             self.links.pending.insert(conn);
         }

@@ -1,7 +1,7 @@
 //! Keep-alive of links (spec: U1.6, R1.6).
 
 use super::Peering;
-use crate::api::{Closing, ConnId, Output, Violation};
+use crate::api::{CloseReason, ConnId, Output, Violation};
 use crate::context::{Context, Deadline};
 
 impl Peering {
@@ -44,7 +44,7 @@ impl Peering {
         }
         // O1.7: this node's clock was set. New handshakes check whether it agrees with the others.
         if link.was_clock_set(cx.now) {
-            return self.close(cx, conn, Closing::Restarting);
+            return self.close(cx, conn, CloseReason::Restarting);
         }
         link.keep_alive_at = cx.now.mono + interval;
         cx.out

@@ -129,14 +129,8 @@ fn only_the_lower_end_loses_its_upstream_with_the_link() {
     ] {
         end.cx.out.take();
         end.handle(ConnEvent::Frame(Frame::text("not a frame of a link")));
-        let why = Closing::Violation(Violation::LinkFrame);
-        assert_eq!(
-            end.cx.out.take(),
-            [Output::Close {
-                conn: LINK,
-                why: why.into()
-            }]
-        );
+        let why = CloseReason::Violation(Violation::LinkFrame);
+        assert_eq!(end.cx.out.take(), [Output::Close { conn: LINK, why }]);
         assert_eq!(end.effects(), effects);
         assert!(end.peering.path().is_empty() && !end.peering.owns(LINK));
     }
@@ -146,7 +140,7 @@ fn only_the_lower_end_loses_its_upstream_with_the_link() {
 fn no_dial_follows_a_shutdown() {
     let End { peering, cx, .. } = &mut linked().0;
     cx.shutting_down = true;
-    peering.close(cx, LINK, Closing::Restarting);
+    peering.close(cx, LINK, CloseReason::Restarting);
     assert_eq!(cx.out.timers.next(), None);
 }
 
@@ -220,13 +214,7 @@ fn a_peer_that_is_removed_during_the_handshake_gets_no_link() {
     let (mut lower, mut upper) = answered();
     lower.peering.set_peers(&mut lower.cx, vec![]);
     upper.write_to(&mut lower);
-    let why = Closing::Unneeded;
-    assert_eq!(
-        lower.cx.out.take(),
-        [Output::Close {
-            conn: LINK,
-            why: why.into()
-        }]
-    );
+    let why = CloseReason::Unneeded;
+    assert_eq!(lower.cx.out.take(), [Output::Close { conn: LINK, why }]);
     assert_eq!(lower.peering.path(), []);
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::links::link::{Control, LinkEnd};
 use super::{Effect, PATH_MAX, Peering};
-use crate::api::{Closing, ConnId, NodeId, Notice, Parting, Violation};
+use crate::api::{CloseReason, ConnId, NodeId, Notice, Parting, Violation};
 use crate::context::{Context, Deadline};
 
 impl Peering {
@@ -83,7 +83,7 @@ impl Peering {
             cx.out.timers.disarm(by, Deadline::Turn(conn));
             self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
         } else if root.is_backbone() {
-            self.close(cx, conn, Closing::Unneeded); // G2.3
+            self.close(cx, conn, CloseReason::Unneeded); // G2.3
         } else if link.is_control_queue_full() {
             // Two peers could alternate turns without reading the replies.
             self.close_for_violation(cx, conn, Violation::LinkFlood);

@@ -20,6 +20,7 @@ impl Services {
 
     /// The allowed hosts, for clients (N1.6). `*` stands for any text.
     #[must_use]
+    #[doc(hidden)]
     pub fn patterns(&self) -> Vec<String> {
         let google = ["fcm.googleapis.com", "jmt*.google.com"].map(String::from);
         let others = DOMAINS.map(|domain| format!("*{domain}"));
@@ -29,6 +30,7 @@ impl Services {
     /// Whether the server may post to this URL. It accepts only a form that all URL parsers read
     /// alike.
     #[must_use]
+    #[doc(hidden)]
     pub fn allows(&self, endpoint: &str) -> bool {
         let is_plain = |byte: u8| byte.is_ascii_graphic() && !b"\"#<>\\`".contains(&byte);
         let rest = endpoint.strip_prefix("https://");

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::ext::device::Device;
 use super::{AwaitIncumbent, Conn, Effect, Joiner, Sessions};
 use crate::access::Denial;
-use crate::api::{Closing, ConnId, GroupId, Name, Output, Violation};
+use crate::api::{CloseReason, ConnId, GroupId, Name, Output, Violation};
 use crate::context::{Context, Deadline};
 
 /// Limit on the sessions of one uid on a channel (Y1.5).
@@ -153,7 +153,7 @@ impl Sessions {
         let timer = Deadline::Probe(newcomer);
         cx.out.timers.disarm(waiting.deadline, timer);
         if cx.shutting_down {
-            cx.out.close(newcomer, Closing::Restarting);
+            cx.out.close(newcomer, CloseReason::Restarting);
             return None;
         }
         Some(Effect::Join(waiting.joiner))

@@ -33,7 +33,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Watches {
-    /// `None` until the runtime enables alarms.
+    /// `None` without alarms, and before the first step.
     expectations: Option<Expectations>,
     by_name: BTreeMap<Name, Watched>,
     /// When to look at each channel that is not silent.
@@ -77,10 +77,6 @@ enum State {
 impl Watches {
     pub(crate) fn handle(&mut self, cx: &mut Context, input: Input) {
         match input {
-            Input::Enable(_) if self.expectations.is_some() => {
-                cx.out.report_breach("silence alarms are enabled once");
-            }
-            Input::Enable(expectations) => self.enable(cx, expectations),
             Input::Restore(watch) => self.restore(cx, watch),
             Input::Forget(name) => {
                 if self.by_name.get(&name).is_some_and(|it| !it.is_exact) {
@@ -90,7 +86,16 @@ impl Watches {
         }
     }
 
-    fn enable(&mut self, cx: &mut Context, expectations: Expectations) {
+    /// Whether the node's settings have expectations, and no step has started their watches.
+    #[inline]
+    pub(crate) fn awaits_start(&self, cx: &Context) -> bool {
+        cx.config.expectations.is_some() && self.expectations.is_none()
+    }
+
+    pub(crate) fn start(&mut self, cx: &mut Context) {
+        let Some(expectations) = cx.config.expectations.clone() else {
+            return;
+        };
         let watched = expectations.rules.iter().filter(|(_, it)| it.is_some());
         let scope = Scope::new(watched.map(|(it, _)| (it.clone(), 0)).collect());
         self.expectations = Some(expectations);

@@ -73,7 +73,7 @@ pub fn link_auth(uid: &str, channel: &str, key: Option<&Key>, nonces: Nonces) ->
 /// # Errors
 ///
 /// [`Violation::PeerAuth`].
-pub fn check_link(
+pub(crate) fn check_link(
     uid: &str,
     channel: &str,
     auth: Option<&Auth>,

@@ -14,6 +14,7 @@ use crate::wire::json::{self, Value};
 use crate::wire::push::Tag;
 
 /// Bytes by which a frame with an envelope may exceed the largest message.
+#[doc(hidden)]
 pub const ENVELOPE_MAX: usize = 8 << 10;
 
 /// What a server says about a message (E1.4).
@@ -56,6 +57,7 @@ impl Envelope {
 
     /// That of an opened message. `outer` is what the server has said about it.
     #[must_use]
+    #[doc(hidden)]
     pub fn opened(uid: Name, ts: u64, seal: Seal, outer: Option<&Self>) -> Self {
         let none = EntryId {
             server: 0,
@@ -74,6 +76,7 @@ impl Envelope {
 
 /// A frame to a session with a token (E1.3).
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub enum Enveloped {
     /// The answer to `sent` in the header (E3.2).
     Answer {
@@ -104,6 +107,7 @@ pub enum Enveloped {
 
 /// Splits a frame; `None` if it has no valid envelope. The payload is not copied.
 #[must_use]
+#[doc(hidden)]
 pub fn split(frame: &Frame) -> Option<Enveloped> {
     let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
     let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
@@ -146,6 +150,7 @@ pub(crate) fn parse_sent(member: Option<Value<'_>>) -> Option<Sent> {
 
 /// The SENDER of a token: the first 64 bits of its SHA-256.
 #[must_use]
+#[doc(hidden)]
 pub fn sender(token: &str) -> u64 {
     let [a, b, c, d, e, f, g, h, ..] = hmac_sha256::Hash::hash(token.as_bytes());
     u64::from_be_bytes([a, b, c, d, e, f, g, h])

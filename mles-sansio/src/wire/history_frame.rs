@@ -66,25 +66,6 @@ impl HistoryFrame {
     }
 }
 
-/// Adds `"history":1` to a handshake (V5.1).
-#[must_use]
-pub fn with_history(handshake: &Frame) -> Frame {
-    with_field(handshake, r#""history":1"#)
-}
-
-pub(super) fn with_field(frame: &Frame, field: &str) -> Frame {
-    let fields = frame.payload.strip_suffix(b"}").unwrap_or_default();
-    Frame::text([fields, b",", field.as_bytes(), b"}"].concat())
-}
-
-/// Whether a handshake has `"history":1`, or a higher number (V5.1).
-#[must_use]
-pub fn has_history(handshake: &Frame) -> bool {
-    let fields = text_of(handshake).and_then(|text| json::members(text, ["history"]).ok());
-    let version = fields.and_then(|[history]| history?.into_number());
-    version.is_some_and(|version| version >= 1)
-}
-
 pub(super) fn text_of(frame: &Frame) -> Option<&str> {
     let is_header = frame.kind == Kind::Text && frame.payload.len() <= LINK_HEADER_MAX;
     core::str::from_utf8(&frame.payload)

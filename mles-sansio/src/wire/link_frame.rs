@@ -2,18 +2,16 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{Name, NodeId};
+use crate::api::{Name, NodeId, Sent};
 use crate::wire::auth::Auth;
 
 mod compose;
-mod ext;
 mod parse;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use ext::{ExtensionFields, Offers};
-pub(crate) use parse::parse_all;
-pub use parse::{hex128, parse, parse_with_sent};
+pub(crate) use parse::hex128;
+pub use parse::parse;
 
 /// Size limit of a header frame on a link, in bytes of payload (F1.1).
 pub const LINK_HEADER_MAX: usize = 64 * 1024;
@@ -40,6 +38,8 @@ pub enum LinkFrame {
         channel: Name,
         /// The highest sequence number known to the sender, per origin.
         have: Vec<(NodeId, u64)>,
+        /// The time from which the sender wants archived messages (V5.6).
+        start: Option<u64>,
     },
     /// The upper end has sent all messages that the lower end lacked (S3.1).
     Done {
@@ -76,6 +76,21 @@ pub struct Handshake {
     pub max: u64,
     /// Whether the sender only wants the reply, and no link.
     pub probe: bool,
+    /// The extensions that the sender supports.
+    pub offers: Offers,
+}
+
+/// The extensions that a handshake announces.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Offers {
+    /// Deletions and losses (V5.1).
+    pub history: bool,
+    /// The names of channels (Z5.1).
+    pub prefixes: bool,
+    /// Repair between archives (V9.1).
+    pub repair: bool,
+    /// Whether the sender is a replica. `None` if it lacks that extension (V10.1).
+    pub replica: Option<bool>,
 }
 
 /// Identifies the payload that follows on a link.
@@ -91,4 +106,6 @@ pub struct Label {
     pub seq: u64,
     /// Time of acceptance at `origin`, in microseconds since 1970.
     pub ts: u64,
+    /// The number that the message's sender has for it (E3.6).
+    pub sent: Option<Sent>,
 }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use crate::api::{Frame, Name, NodeId};
 use crate::wire::header::HEADER_MAX;
-use crate::wire::history_frame::{text_of, with_field};
+use crate::wire::history_frame::text_of;
 use crate::wire::json::{self, Value};
 use crate::wire::link_frame::hex128;
 
@@ -122,19 +122,6 @@ impl PrefixFrame {
         };
         (peer? == Value::Bool(true)).then_some((uid, parsed))
     }
-}
-
-/// Adds `"prefixes":true` to a handshake (Z5.1).
-#[must_use]
-pub fn with_prefixes(handshake: &Frame) -> Frame {
-    with_field(handshake, r#""prefixes":true"#)
-}
-
-/// Whether a handshake has `"prefixes":true` (Z5.1).
-#[must_use]
-pub fn has_prefixes(handshake: &Frame) -> bool {
-    let fields = text_of(handshake).and_then(|text| json::members(text, ["prefixes"]).ok());
-    fields == Some([Some(Value::Bool(true))])
 }
 
 /// The size of a string in a list, without escapes.

@@ -72,6 +72,7 @@ pub(crate) fn live_stub(record: &Record) -> Frame {
 impl Stub {
     /// The stub in a frame without a payload, and the kind of its message; `None` for other frames.
     #[must_use]
+    #[doc(hidden)]
     pub fn parse(frame: &Frame) -> Option<(Self, Kind)> {
         let line = core::str::from_utf8(&frame.payload).ok()?;
         let [size, kind, expired] = json::members(line, ["size", "kind", "expired"]).ok()?;

@@ -7,11 +7,19 @@ mod random_runs;
 
 use std::sync::Arc;
 
-use mles_sansio::access::{Channels, Decision, Denial, Rights, Rule, Rules};
+use mles_sansio::access::{Channels, Denial, Rights, Rule, Rules};
 use mles_sansio::{Input, Key, Output, Violation, header};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::common::{World, frame};
+
+/// An admission or a refusal.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Decision {
+    conn: mles_sansio::ConnId,
+    pub(crate) denial: Option<Denial>,
+    was_member: bool,
+}
 
 /// The outputs of one step, with the decisions apart.
 pub(crate) type Outcome = (Vec<Output>, Vec<Decision>);
@@ -25,10 +33,26 @@ impl World {
     pub(crate) fn decide(&mut self, input: impl Into<Input>) -> Outcome {
         let (mut others, mut decisions) = Outcome::default();
         for output in self.step(input) {
-            match output {
-                Output::Decision(decision) => decisions.push(decision),
-                other => others.push(other),
+            if let Output::Admitted { conn, .. } = output {
+                decisions.push(Decision {
+                    conn,
+                    denial: None,
+                    was_member: false,
+                });
+                continue;
             }
+            if let Output::Close {
+                conn,
+                why: mles_sansio::CloseReason::Denied(refusal),
+            } = &output
+            {
+                decisions.push(Decision {
+                    conn: *conn,
+                    denial: Some(refusal.denial),
+                    was_member: refusal.was_member,
+                });
+            }
+            others.push(output);
         }
         (others, decisions)
     }

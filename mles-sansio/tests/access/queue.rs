@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::{BATCH, Closing, Event, Output};
+use mles_sansio::{BATCH, CloseReason, Event, Output};
 
 use super::{padding, rule};
 use crate::common::{World, broadcasts, closing, lost};
@@ -43,7 +43,7 @@ fn headers_are_checked_in_order_and_messages_pass_them() {
 fn shutdown_closes_headers_that_wait() {
     let (mut world, _) = crowded(World::with(|_| {}), 20);
     let outputs = world.event(Event::Shutdown);
-    assert!((0..20).all(|conn| closing(&outputs, conn) == Some(Closing::Restarting)));
+    assert!((0..20).all(|conn| closing(&outputs, conn) == Some(CloseReason::Restarting)));
     assert_eq!(world.wait(Duration::from_secs(1)), []);
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mles_sansio::access::{Channels, Denial, Rights, Rule};
 use mles_sansio::envelope::{self, Enveloped};
-use mles_sansio::{CloseReason, Closing, ConnId, Event, Frame, GroupId, Key, Output, Seed, header};
+use mles_sansio::{CloseReason, ConnId, Event, Frame, GroupId, Key, Output, Seed, header};
 
 use super::oracle::{ALL, Claim, End, May, NONE};
 use super::{Outcome, key, padding, rule};
@@ -390,10 +390,11 @@ fn without_rules(outputs: &[Output]) -> Vec<Output> {
         }],
         Output::Close {
             conn,
-            why: why @ CloseReason::Denied(_),
+            why: CloseReason::Denied(refusal),
         } => {
-            let Closing::Violation(violation) = why.closing() else {
-                panic!("{why:?} is no violation");
+            let violation = match refusal.denial == Denial::NoKey {
+                true => mles_sansio::Violation::AuthMissing,
+                false => mles_sansio::Violation::AuthMismatch,
             };
             common::refusal(conn.0, violation)
         }

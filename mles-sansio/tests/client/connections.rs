@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientOutput, End, Goodbye};
+use mles_sansio::client::{Client, ClientConfig, ClientInput, ClientOutput, End, Goodbye};
 use mles_sansio::{ConnId, Frame, Key, Now, Seed, Violation};
 
 use super::harness::{Run, config, header};
@@ -13,8 +13,14 @@ fn the_header_with_auth() {
     let sent = |config: ClientConfig| {
         let mut client = Client::new(config, &Seed([1; 32])).unwrap();
         let conn = ConnId(0);
-        let _ = client.step(Now::default(), ClientEvent::Timeout).count();
-        let mut outputs = client.step(Now::default(), ClientEvent::Opened { conn });
+        let _ = client.step(Now::default(), ClientInput::Timeout).count();
+        let mut outputs = client.step(
+            Now::default(),
+            ClientInput::Opened {
+                conn,
+                features: None,
+            },
+        );
         match outputs.next() {
             Some(ClientOutput::Send { frame, .. }) => frame,
             other => panic!("{other:?}"),
@@ -132,13 +138,21 @@ fn backoff() {
         for number in 0..10 {
             now.mono = now.mono.max(client.next_timeout().unwrap());
             let conn = ConnId(number);
-            let _ = client.step(now, ClientEvent::Timeout).count();
-            let _ = client.step(now, ClientEvent::Opened { conn }).count();
+            let _ = client.step(now, ClientInput::Timeout).count();
+            let _ = client
+                .step(
+                    now,
+                    ClientInput::Opened {
+                        conn,
+                        features: None,
+                    },
+                )
+                .count();
             if number == 8 {
                 now.mono = now.mono + Duration::from_secs(30);
             }
             let how = Goodbye::Lost;
-            let _ = client.step(now, ClientEvent::Closed { conn, how }).count();
+            let _ = client.step(now, ClientInput::Closed { conn, how }).count();
             delays.push(client.next_timeout().unwrap().since(now.mono));
         }
         delays
@@ -162,7 +176,11 @@ fn backoff() {
 fn failed_dials() {
     let fail = |run: &mut Run, lasting| {
         let conn = run.conn;
-        run.event(ClientEvent::Failed { conn, lasting });
+        run.event(ClientInput::Failed {
+            conn,
+            lasting,
+            retry_after: None,
+        });
     };
     let mut run = Run::new(config());
     fail(&mut run, false);
@@ -187,15 +205,20 @@ fn failed_dials() {
     let late = run.conn;
     run.wait(20.0);
     assert_eq!(run.log(), "dial, drop, waiting");
-    run.event(ClientEvent::Opened { conn: late });
+    run.event(ClientInput::Opened {
+        conn: late,
+        features: None,
+    });
     assert_eq!(run.log(), "");
 }
 
 /// X2.3: a client may change to another uid if its own is taken, and keeps it.
 #[test]
 fn a_taken_uid_gets_a_suffix() {
-    let mut run = Run::new(config());
-    run.set(|options| options.rename_if_taken = true);
+    let mut run = Run::new(ClientConfig {
+        rename_if_taken: true,
+        ..config()
+    });
     run.opened();
     run.log();
     let name = |run: &Run| run.client.config().uid.to_string();
@@ -225,8 +248,10 @@ fn a_taken_uid_gets_a_suffix() {
 /// A client that was refused as a duplicate has missed nothing.
 #[test]
 fn no_gap_is_reported_after_a_duplicate() {
-    let mut run = Run::new(config());
-    run.set(|options| options.rename_if_taken = true);
+    let mut run = Run::new(ClientConfig {
+        rename_if_taken: true,
+        ..config()
+    });
     run.opened();
     run.closed(4002);
     run.opened();
@@ -240,8 +265,10 @@ fn no_gap_is_reported_after_a_duplicate() {
 /// the history is another client's.
 #[test]
 fn messages_of_a_refused_session_are_unsent() {
-    let mut run = Run::new(config());
-    run.set(|options| options.rename_if_taken = true);
+    let mut run = Run::new(ClientConfig {
+        rename_if_taken: true,
+        ..config()
+    });
     run.send_message("done");
     run.opened();
     run.closed(4002);

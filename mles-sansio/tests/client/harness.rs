@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Age, Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    Goodbye, ServerFeatures,
+    Age, Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, ServerFeatures,
 };
 use mles_sansio::{ConnId, Frame, Now, Seed};
 
@@ -39,7 +38,7 @@ impl Run {
             skipped: Vec::new(),
             features: None,
         };
-        run.event(ClientEvent::Timeout);
+        run.event(ClientInput::Timeout);
         run
     }
 
@@ -58,13 +57,7 @@ impl Run {
         self.features.get_or_insert_default()
     }
 
-    pub(crate) fn set(&mut self, change: impl FnOnce(&mut ClientOptions)) {
-        let mut options = self.client.options();
-        change(&mut options);
-        self.event(options);
-    }
-
-    pub(crate) fn event(&mut self, event: impl Into<ClientInput>) {
+    pub(crate) fn event(&mut self, event: ClientInput) {
         let mut sent = None;
         let outputs: Vec<_> = self.client.step(self.now, event).collect();
         for output in outputs {
@@ -117,16 +110,16 @@ impl Run {
             self.log.push(line);
         }
         if let Some(conn) = sent {
-            self.event(ClientEvent::Written { conn });
+            self.event(ClientInput::Written { conn });
         }
     }
 
     pub(crate) fn opened(&mut self) {
         let conn = self.conn;
-        match self.features {
-            Some(features) => self.event(ClientInput::Opened { conn, features }),
-            None => self.event(ClientEvent::Opened { conn }),
-        }
+        self.event(ClientInput::Opened {
+            conn,
+            features: self.features,
+        });
     }
 
     /// Each word is a frame; `+bob` is the announcement of bob.
@@ -142,7 +135,7 @@ impl Run {
 
     pub(crate) fn receive(&mut self, frame: Frame) {
         let conn = self.conn;
-        self.event(ClientEvent::Frame { conn, frame });
+        self.event(ClientInput::Frame { conn, frame });
     }
 
     /// The server sends a replay and the mark. Returns the log.
@@ -155,18 +148,18 @@ impl Run {
     pub(crate) fn send_message(&mut self, words: &str) {
         for word in words.split_whitespace() {
             let frame = Frame::text(word.to_owned());
-            self.event(ClientEvent::Send { frame });
+            self.event(ClientInput::Send { frame });
         }
     }
 
     pub(crate) fn closed(&mut self, code: u16) {
         let (conn, how) = (self.conn, Goodbye::Close(code));
-        self.event(ClientEvent::Closed { conn, how });
+        self.event(ClientInput::Closed { conn, how });
     }
 
     pub(crate) fn lost(&mut self) {
         let (conn, how) = (self.conn, Goodbye::Lost);
-        self.event(ClientEvent::Closed { conn, how });
+        self.event(ClientInput::Closed { conn, how });
     }
 
     /// Advances the time and handles timeouts.
@@ -174,7 +167,7 @@ impl Run {
         let until = self.now.mono + Duration::from_secs_f64(seconds);
         while let Some(at) = self.client.next_timeout().filter(|at| *at <= until) {
             self.now.mono = self.now.mono.max(at);
-            self.event(ClientEvent::Timeout);
+            self.event(ClientInput::Timeout);
         }
         self.now.mono = until;
     }
@@ -183,7 +176,7 @@ impl Run {
     pub(crate) fn again(&mut self) {
         let at = self.client.next_timeout().expect("it waits");
         self.now.mono = at;
-        self.event(ClientEvent::Timeout);
+        self.event(ClientInput::Timeout);
         self.opened();
     }
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOutput, Goodbye,
-    HistoryOptions, Position, ServerFeatures,
+    Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, HistoryOptions,
+    Position, ServerFeatures,
 };
 use mles_sansio::{ConnId, Frame, HEADER_MAX, Now, Seed};
 use serde_json::{Value, json};
@@ -28,17 +28,22 @@ impl User {
         let mut options = HistoryOptions::default();
         choose(&mut options);
         let position = options.position.clone();
-        let mut user = Self {
-            client: Client::new(config, &Seed([1; 32])).unwrap(),
+        Self {
+            client: Client::new(
+                ClientConfig {
+                    history: Some(options),
+                    ..config
+                },
+                &Seed([1; 32]),
+            )
+            .unwrap(),
             now: Now::default(),
             conn: ConnId(0),
             header: Value::Null,
             log: Vec::new(),
             position: position.unwrap_or_else(|| Position::new("c".into())),
             before_delivery: Vec::new(),
-        };
-        user.step(options);
-        user
+        }
     }
 
     /// The client has sent its header to a server with entries.
@@ -55,7 +60,7 @@ impl User {
         Self::connect(|it| (it.position, it.last) = (position, Some(1)))
     }
 
-    fn step(&mut self, input: impl Into<ClientInput>) {
+    fn step(&mut self, input: ClientInput) {
         let mut has_sent = false;
         for output in Vec::from_iter(self.client.step(self.now, input)) {
             let text = |frame: &Frame| String::from_utf8_lossy(&frame.payload).into_owned();
@@ -84,16 +89,19 @@ impl User {
             }
         }
         if has_sent {
-            self.step(ClientEvent::Written { conn: self.conn });
+            self.step(ClientInput::Written { conn: self.conn });
         }
     }
 
     fn open(&mut self, has_entries: bool) {
         self.now.mono = self.client.next_timeout().unwrap();
-        self.step(ClientEvent::Timeout);
+        self.step(ClientInput::Timeout);
         let (conn, mut features) = (self.conn, ServerFeatures::default());
         (features.marks_live, features.has_entries) = (true, has_entries);
-        self.step(ClientInput::Opened { conn, features });
+        self.step(ClientInput::Opened {
+            conn,
+            features: Some(features),
+        });
         if has_entries {
             self.echo("entries");
         }
@@ -101,23 +109,23 @@ impl User {
 
     fn reconnect(&mut self, has_entries: bool) {
         let (conn, how) = (self.conn, Goodbye::Lost);
-        self.step(ClientEvent::Closed { conn, how });
+        self.step(ClientInput::Closed { conn, how });
         self.open(has_entries);
     }
 
     fn wait(&mut self, seconds: u64) {
         self.now.mono = self.now.mono + Duration::from_secs(seconds);
-        self.step(ClientEvent::Timeout);
+        self.step(ClientInput::Timeout);
     }
 
     fn send(&mut self, text: &'static str) {
         let frame = Frame::text(text);
-        self.step(ClientEvent::Send { frame });
+        self.step(ClientInput::Send { frame });
     }
 
     fn receive(&mut self, text: impl Into<String>) {
         let (conn, frame) = (self.conn, Frame::text(text.into()));
-        self.step(ClientEvent::Frame { conn, frame });
+        self.step(ClientInput::Frame { conn, frame });
     }
 
     fn echo(&mut self, field: &str) {

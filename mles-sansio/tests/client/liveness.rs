@@ -1,13 +1,15 @@
 //! Keep-alive: silence closes a connection, and pongs confirm messages.
 
-use mles_sansio::client::{ClientConfig, ClientEvent, ClientInput};
+use mles_sansio::client::{ClientConfig, ClientInput};
 
 use super::harness::{Run, config};
 
 /// A client with keep-alive, on a server that marks the end of a replay or not.
 fn watched(marks: bool) -> Run {
-    let mut run = Run::new(config());
-    run.set(|options| options.keep_alive = true);
+    let mut run = Run::new(ClientConfig {
+        keep_alive: true,
+        ..config()
+    });
     run.features().marks_live = marks;
     run.opened();
     match run.mark.clone() {
@@ -51,7 +53,7 @@ fn a_pong_confirms_messages() {
     run.wait(29.0);
     assert_eq!(run.client.unconfirmed(), 1);
     run.lost();
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.again();
     assert_eq!(run.log(), "> a, > b, > c, waiting, dial, > header");
 }

@@ -1,6 +1,6 @@
 //! Own messages: which are confirmed, sent again, or held back.
 
-use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientOutput, Refusal};
+use mles_sansio::client::{Client, ClientConfig, ClientInput, ClientOutput, Refusal};
 use mles_sansio::{ConnId, Frame, Instant, Now, Seed};
 
 use super::harness::{Run, config};
@@ -67,9 +67,14 @@ fn settled() {
 /// A message that is too big for the server ends the client, or is skipped and reported.
 #[test]
 fn too_big_for_the_server() {
-    let mut run = Run::open(config(), "x");
-    let mut strict = run.clone();
-    run.set(|options| options.skip_too_big = true);
+    let mut run = Run::open(
+        ClientConfig {
+            skip_too_big: true,
+            ..config()
+        },
+        "x",
+    );
+    let mut strict = Run::open(config(), "x");
     for run in [&mut run, &mut strict] {
         run.send_message("a bbbbbb c dddd e");
         run.closed(1009);
@@ -98,11 +103,11 @@ fn assumptions() {
     run.wait(30.0);
     assert_eq!(run.client.unconfirmed(), 0);
     let mut answered = run.clone();
-    answered.event(ClientEvent::Finish);
+    answered.event(ClientInput::Finish);
     answered.closed(1000);
     assert_eq!(answered.log(), "> a, > b, close, Done");
     run.lost();
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.again();
     assert_eq!(
         run.log(),
@@ -128,7 +133,7 @@ fn assumptions() {
 fn finished() {
     let mut run = Run::new(config());
     run.send_message("a");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.opened();
     assert_eq!(run.log(), "dial, > header, > a, close");
     assert_eq!(run.client.unconfirmed(), 1);
@@ -137,7 +142,7 @@ fn finished() {
     assert_eq!(run.log(), "old late, Done");
     // Nothing to send, and no connection yet.
     let mut run = Run::new(config());
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     assert_eq!(run.log(), "dial, drop, Done");
 }
 
@@ -146,7 +151,7 @@ fn finished() {
 fn finishing_without_a_close_reply() {
     let mut run = Run::new(config());
     run.send_message("a");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.opened();
     run.lost();
     run.again();
@@ -183,7 +188,7 @@ fn a_full_queue_refuses_messages() {
     run.wait(1.0);
     assert_eq!(run.log(), "room");
     let frame = Frame::text("x".repeat(500));
-    run.event(ClientEvent::Send {
+    run.event(ClientInput::Send {
         frame: frame.clone(),
     });
     assert_eq!(run.client.accepts(&frame), Err(Refusal::Full), "by bytes");
@@ -209,12 +214,15 @@ fn messages_are_written_in_batches() {
     let (now, conn) = (Now::default(), ConnId(0));
     for _ in 0..1000 {
         let frame = Frame::text("x");
-        let _ = client.step(now, ClientEvent::Send { frame }).count();
+        let _ = client.step(now, ClientInput::Send { frame }).count();
     }
-    let _ = client.step(now, ClientEvent::Timeout).count();
+    let _ = client.step(now, ClientInput::Timeout).count();
     let mut handed = Vec::new();
-    for event in
-        std::iter::once(ClientEvent::Opened { conn }).chain(vec![ClientEvent::Written { conn }; 4])
+    for event in std::iter::once(ClientInput::Opened {
+        conn,
+        features: None,
+    })
+    .chain(vec![ClientInput::Written { conn }; 4])
     {
         let sent = client
             .step(now, event)

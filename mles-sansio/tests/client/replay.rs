@@ -92,7 +92,11 @@ fn the_first_frame_of_a_replay_may_be_late() {
 
 /// A connection to a server that marks the end of a replay, or not.
 fn opened(marks: bool) -> Run {
-    let mut run = Run::new(config());
+    opened_with(config(), marks)
+}
+
+fn opened_with(config: ClientConfig, marks: bool) -> Run {
+    let mut run = Run::new(config);
     run.features().marks_live = marks;
     run.opened();
     assert_eq!(run.mark.is_some(), marks);
@@ -255,8 +259,13 @@ fn equal_messages_of_others() {
 /// J2.6: messages that are too big for the server are no gap between those that arrived.
 #[test]
 fn a_message_that_was_too_big() {
-    let mut run = opened(true);
-    run.set(|options| options.skip_too_big = true);
+    let mut run = opened_with(
+        ClientConfig {
+            skip_too_big: true,
+            ..config()
+        },
+        true,
+    );
     run.replay_and_mark("x");
     run.send_message("a bbbbbb c dddd e");
     for (replay, expected) in [

@@ -3,22 +3,15 @@
 use std::time::Duration;
 
 use mles_sansio::client::{
-    ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput, Goodbye,
-    ServerFeatures,
+    ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, ServerFeatures,
 };
 use mles_sansio::{ConnId, Frame};
 
 use super::harness::{Run, config};
 
 impl Run {
-    fn step(&mut self, input: impl Into<ClientInput>) -> Vec<ClientOutput> {
+    fn step(&mut self, input: ClientInput) -> Vec<ClientOutput> {
         self.client.step(self.now, input).collect()
-    }
-
-    fn set_options(&mut self, change: impl FnOnce(&mut ClientOptions)) {
-        let mut options = self.client.options();
-        change(&mut options);
-        assert_eq!(self.step(options), []);
     }
 
     /// Advances the time to the next timeout. Returns the seconds until then, and the outputs.
@@ -26,14 +19,17 @@ impl Run {
         let at = self.client.next_timeout().unwrap();
         let seconds = at.since(self.now.mono).as_secs();
         self.now.mono = at;
-        (seconds, self.step(ClientEvent::Timeout))
+        (seconds, self.step(ClientInput::Timeout))
     }
 
     /// Opens the connection to a server that marks the end of a replay. Returns the header.
     fn step_opened(&mut self, has_entries: bool) -> serde_json::Value {
         let (conn, mut features) = (self.conn, ServerFeatures::default());
         (features.marks_live, features.has_entries) = (true, has_entries);
-        let outputs = self.step(ClientInput::Opened { conn, features });
+        let outputs = self.step(ClientInput::Opened {
+            conn,
+            features: Some(features),
+        });
         let ClientOutput::Send { frame, .. } = &outputs[0] else {
             panic!("{outputs:?}");
         };
@@ -42,14 +38,16 @@ impl Run {
 
     fn step_text(&mut self, text: &str) -> Vec<ClientOutput> {
         let (conn, frame) = (self.conn, Frame::text(text.to_owned()));
-        self.step(ClientEvent::Frame { conn, frame })
+        self.step(ClientInput::Frame { conn, frame })
     }
 }
 
 /// A client with keep-alive that has received an empty replay.
 fn with_keep_alive() -> Run {
-    let mut run = Run::new(config());
-    run.set_options(|options| options.keep_alive = true);
+    let mut run = Run::new(ClientConfig {
+        keep_alive: true,
+        ..config()
+    });
     let header = run.step_opened(false);
     run.step_text(header["live"].as_str().unwrap());
     run
@@ -62,7 +60,7 @@ fn a_ping_is_an_output_and_its_pong_confirms_messages() {
     let conn = run.conn;
     run.send_message("a");
     assert_eq!(run.step_timeout(), (1, vec![ClientOutput::Ping { conn }]));
-    assert_eq!(run.step(ClientEvent::Timeout), [], "one ping at a time");
+    assert_eq!(run.step(ClientInput::Timeout), [], "one ping at a time");
     assert_eq!(run.client.accepted(), 0);
     assert_eq!(run.step(ClientInput::Pong { conn }), []);
     assert_eq!(run.client.accepted(), 1);
@@ -98,8 +96,13 @@ fn a_delivery_contains_its_envelope() {
 
 #[test]
 fn a_skipped_message_comes_with_its_number() {
-    let mut run = Run::open(config(), "x");
-    run.set_options(|options| options.skip_too_big = true);
+    let mut run = Run::open(
+        ClientConfig {
+            skip_too_big: true,
+            ..config()
+        },
+        "x",
+    );
     run.send_message("a bbbbbb");
     run.closed(1009);
     run.again();
@@ -119,11 +122,13 @@ fn a_skipped_message_comes_with_its_number() {
 
 #[test]
 fn a_taken_name_is_replaced_if_the_option_is_set() {
-    let mut run = Run::new(config());
-    run.set_options(|options| options.rename_if_taken = true);
+    let mut run = Run::new(ClientConfig {
+        rename_if_taken: true,
+        ..config()
+    });
     run.opened();
     let (conn, how) = (run.conn, Goodbye::Close(4002));
-    let outputs = run.step(ClientEvent::Closed { conn, how });
+    let outputs = run.step(ClientInput::Closed { conn, how });
     assert!(matches!(outputs[..], [ClientOutput::Dial { .. }]));
     assert_eq!(&*run.client.config().uid, "alice-2");
 }
@@ -133,7 +138,7 @@ fn retry_after_counts_only_for_the_current_dial() {
     let failed = |conn, seconds| ClientInput::Failed {
         conn,
         lasting: false,
-        retry_after: Duration::from_secs(seconds),
+        retry_after: Some(Duration::from_secs(seconds)),
     };
     for (asked, expected) in [(None, 0), (Some(40), 40), (Some(4000), 300)] {
         let patient = true;
@@ -143,7 +148,11 @@ fn retry_after_counts_only_for_the_current_dial() {
         });
         let (conn, lasting) = (run.conn, false);
         assert_eq!(run.step(failed(ConnId(9), 100)), []);
-        let plain = ClientEvent::Failed { conn, lasting }.into();
+        let plain = ClientInput::Failed {
+            conn,
+            lasting,
+            retry_after: None,
+        };
         let outputs = run.step(asked.map_or(plain, |seconds| failed(conn, seconds)));
         let [ClientOutput::Notice(ClientNotice::Waiting { delay, .. })] = outputs[..] else {
             panic!("{outputs:?}");

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    Goodbye, ServerFeatures,
+    Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, ServerFeatures,
 };
 use mles_sansio::{ConnId, Frame, Now, Seed};
 use serde_json::{Value, json};
@@ -23,6 +22,12 @@ struct Sender {
 impl Sender {
     /// A client whose server has accepted "a" and "b".
     fn new(config: ClientConfig, has_reports: bool) -> Self {
+        let config = ClientConfig {
+            await_stored: true,
+            resend_after_crash: true,
+            skip_too_big: true,
+            ..config
+        };
         let mut sender = Self {
             client: Client::new(config, &Seed([1; 32])).unwrap(),
             now: Now::default(),
@@ -30,11 +35,6 @@ impl Sender {
             header: Value::Null,
             log: Vec::new(),
         };
-        let mut options = ClientOptions::default();
-        options.await_stored = true;
-        options.resend_after_crash = true;
-        options.skip_too_big = true;
-        sender.step(options);
         sender.join(0, has_reports);
         assert_eq!(sender.header["stored"], true);
         sender.send("a");
@@ -44,7 +44,7 @@ impl Sender {
         sender
     }
 
-    fn step(&mut self, input: impl Into<ClientInput>) {
+    fn step(&mut self, input: ClientInput) {
         for output in Vec::from_iter(self.client.step(self.now, input)) {
             if let ClientOutput::Dial { conn } = output {
                 self.conn = conn;
@@ -53,7 +53,7 @@ impl Sender {
                     Ok(header) => self.header = header,
                     Err(_) => self.log.push(format!("> {}", char::from(frame.payload[0]))),
                 }
-                self.step(ClientEvent::Written { conn });
+                self.step(ClientInput::Written { conn });
             } else if let ClientOutput::Close { .. } = output {
                 self.log.push("close".into());
             } else if let ClientOutput::Refused { why, .. } = output {
@@ -73,7 +73,10 @@ impl Sender {
         self.wait(1);
         let (conn, mut features) = (self.conn, ServerFeatures::default());
         (features.marks_live, features.has_entries) = (true, true);
-        self.step(ClientInput::Opened { conn, features });
+        self.step(ClientInput::Opened {
+            conn,
+            features: Some(features),
+        });
         self.receive(self.header["entries"].as_str().unwrap().to_owned());
         let promise = if has_reports { r#","stored":true"# } else { "" };
         self.receive(format!("{{\"accepted\":{accepted}{promise}}}\n"));
@@ -82,7 +85,7 @@ impl Sender {
 
     fn receive(&mut self, text: String) {
         let (conn, frame) = (self.conn, Frame::text(text));
-        self.step(ClientEvent::Frame { conn, frame });
+        self.step(ClientInput::Frame { conn, frame });
     }
 
     fn receipt(&mut self, number: u64) {
@@ -97,19 +100,19 @@ impl Sender {
 
     fn send(&mut self, text: &str) {
         let frame = Frame::text(text.to_owned());
-        self.step(ClientEvent::Send { frame });
+        self.step(ClientInput::Send { frame });
     }
 
     fn closed(&mut self, how: Goodbye) {
         let conn = self.conn;
-        self.step(ClientEvent::Closed { conn, how });
+        self.step(ClientInput::Closed { conn, how });
     }
 
     fn wait(&mut self, seconds: u64) {
         let until = self.now.mono + Duration::from_secs(seconds);
         while let Some(at) = self.client.next_timeout().filter(|at| *at <= until) {
             self.now.mono = self.now.mono.max(at);
-            self.step(ClientEvent::Timeout);
+            self.step(ClientInput::Timeout);
         }
         self.now.mono = until;
     }
@@ -123,7 +126,7 @@ impl Sender {
 #[test]
 fn a_finishing_client_waits_thirty_seconds_for_each_report() {
     let mut sender = Sender::new(config(), true);
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     sender.wait(29);
     sender.report("unstored", 1);
     sender.wait(29);
@@ -145,7 +148,7 @@ fn a_finishing_client_waits_thirty_seconds_for_each_report() {
 #[test]
 fn a_server_without_reports_causes_no_wait_and_no_warning() {
     let mut sender = Sender::new(config(), false);
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     sender.closed(Goodbye::Close(1000));
     assert_eq!(sender.log(), "close, Done");
 }
@@ -196,7 +199,7 @@ fn a_recent_message_is_sent_again_but_reported_once() {
 fn a_client_succeeds_if_its_server_is_gone_after_the_last_receipt() {
     for how in [Goodbye::Lost, Goodbye::Close(1012), Goodbye::Close(4001)] {
         let mut sender = Sender::new(config(), true);
-        sender.step(ClientEvent::Finish);
+        sender.step(ClientInput::Finish);
         sender.closed(how);
         sender.wait(5);
         assert_eq!(sender.log(), "NotStored(0..2), Done");
@@ -208,7 +211,7 @@ fn a_client_succeeds_if_its_server_is_gone_after_the_last_receipt() {
 fn a_message_without_a_receipt_is_no_success() {
     let mut sender = Sender::new(config(), true);
     sender.send("c");
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     sender.closed(Goodbye::Close(4001));
     assert_eq!(sender.log(), "> c, NotStored(0..2), Refused { code: 4001 }");
 }
@@ -220,7 +223,7 @@ fn a_patient_client_waits_for_its_server() {
         ..config()
     };
     let mut sender = Sender::new(patient, true);
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     sender.closed(Goodbye::Lost);
     sender.wait(15);
     sender.join(1, true);
@@ -238,7 +241,7 @@ fn a_patient_client_gives_up_after_a_minute() {
         },
         true,
     );
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     sender.closed(Goodbye::Lost);
     sender.wait(61);
     assert!(sender.log().contains("NotStored(0..2)"));
@@ -255,7 +258,7 @@ fn a_skipped_message_is_in_no_report() {
     sender.receipt(3);
     sender.report("stored", 3);
     sender.send("oversized");
-    sender.step(ClientEvent::Finish);
+    sender.step(ClientInput::Finish);
     assert_eq!(sender.log(), "> c, Stored(0..2), Stored(3..4), close");
 }
 

@@ -66,7 +66,7 @@ impl World {
                 let text = format!("{who}: message {}", self.sent[who].len());
                 self.sent[who].push(text.clone());
                 let frame = Frame::text(text);
-                self.client(who, ClientEvent::Send { frame });
+                self.client(who, ClientInput::Send { frame });
             }
             Step::Up { who, frames } => {
                 if let Some(conn) = self.links[who].as_ref().map(|link| link.conn) {

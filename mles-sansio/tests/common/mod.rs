@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Closing, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node, NodeId,
+    CloseReason, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node, NodeId,
     Notice, Now, Output, Role, Seed, Source, Timer, Violation,
 };
 
@@ -22,6 +22,8 @@ pub(crate) const FAULTS: [Fault; 4] = [
 pub(crate) struct World {
     pub(crate) node: Node,
     pub(crate) now: Now,
+    /// The node's seed, until its first step.
+    unused_seed: Option<Seed>,
 }
 
 impl World {
@@ -32,7 +34,18 @@ impl World {
     pub(crate) fn seeded(config: Config, seed: &Seed) -> Self {
         let (mono, unix) = (Instant::from_micros(0), START);
         let (node, now) = (Node::new(config, seed), Now { mono, unix });
-        Self { node, now }
+        Self {
+            node,
+            now,
+            unused_seed: Some(*seed),
+        }
+    }
+
+    /// Changes the settings of a node that has made no step.
+    pub(crate) fn configure(&mut self, change: impl FnOnce(&mut Config)) {
+        let mut config = self.node.config().clone();
+        change(&mut config);
+        self.node = Node::new(config, &self.unused_seed.expect("a node without steps"));
     }
 
     /// A node with the default settings, except for this change.
@@ -43,6 +56,7 @@ impl World {
     }
 
     pub(crate) fn step(&mut self, input: impl Into<Input>) -> Vec<Output> {
+        self.unused_seed = None;
         self.node.step(self.now, input).collect()
     }
 
@@ -118,7 +132,7 @@ impl World {
     pub(crate) fn kept(&self, channel: &str) -> Vec<(String, Frame)> {
         let entries = self.node.history(channel);
         entries
-            .map(|e: &Entry| (e.uid.to_string(), e.frame.clone()))
+            .map(|e| (e.uid.to_string(), e.frame.clone()))
             .collect()
     }
 
@@ -194,12 +208,12 @@ pub(crate) fn broadcasts(outputs: &[Output]) -> usize {
 }
 
 /// Why the outputs close this connection, if they do.
-pub(crate) fn closing(outputs: &[Output], conn: u64) -> Option<Closing> {
+pub(crate) fn closing(outputs: &[Output], conn: u64) -> Option<CloseReason> {
     outputs.iter().find_map(|output| {
         let Output::Close { conn: closed, why } = output else {
             return None;
         };
-        (closed.0 == conn).then_some(why.closing())
+        (closed.0 == conn).then(|| why.clone())
     })
 }
 
@@ -210,7 +224,7 @@ pub(crate) fn refusal(conn: u64, violation: Violation) -> Vec<Output> {
         Output::Notice(Notice::Violated { conn, violation }),
         Output::Close {
             conn,
-            why: Closing::Violation(violation).into(),
+            why: CloseReason::Violation(violation),
         },
     ]
 }

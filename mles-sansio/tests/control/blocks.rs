@@ -128,8 +128,8 @@ fn a_kick_without_room_for_its_block_does_nothing() {
 
 #[test]
 fn the_lists_show_what_each_session_has_sent_and_can_be_continued() {
-    let mut server = server();
-    server.step(Input::SetDefaultRate(per_second(2)));
+    let mut server = Server::new(per_second(2));
+    server.set_rules(vec![rule("anna", None), rule("guest", None)]);
     let anna = server.join_as(("Anna", "hall"), "anna", HOME);
     server.wait(3 * SECOND);
     let eve = server.join_as(("Eve", "room"), "guest", "2001:db8::7");

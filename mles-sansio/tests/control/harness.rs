@@ -49,15 +49,16 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) fn new(default_rate: SendRate) -> Self {
-        let mut server = Self {
-            world: World::new(Config::default()),
+        Self {
+            world: World::new(Config {
+                send_rate: default_rate,
+                ..Config::default()
+            }),
             closed: BTreeMap::new(),
             reports: Vec::new(),
             pings: BTreeMap::new(),
             sockets: BTreeMap::new(),
-        };
-        server.step(control::Input::SetDefaultRate(default_rate));
-        server
+        }
     }
 
     pub(super) fn set_rules(&mut self, rules: Vec<Rule>) {

@@ -79,7 +79,7 @@ impl Server {
             self.pinged.push(conn.0);
         } else if let Output::Close { conn, why } = output {
             self.groups.remove(&conn.0);
-            self.closed.insert(conn.0, *why);
+            self.closed.insert(conn.0, why.clone());
         }
     }
 

@@ -94,9 +94,8 @@ fn sessions_and_requests_share_the_limit_until_a_channel_expires() {
         Err(Denial::TooManyChannels)
     );
     let conn = server.join(("Bob", &shared(2), "bob"), json!({}));
-    assert_eq!(
-        server.closed[&conn],
-        CloseReason::Denied(Denial::TooManyChannels)
+    assert!(
+        matches!(&server.closed[&conn], CloseReason::Denied(refusal) if refusal.denial == Denial::TooManyChannels)
     );
     // Existing channels, ordinary channels and other keys are not affected.
     assert_eq!(server.post("guest", &shared(2), "a"), Ok(()));

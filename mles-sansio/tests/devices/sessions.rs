@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rules;
-use mles_sansio::client::{Client, ClientConfig, ClientEvent, ClientInput, ClientOutput, Device};
+use mles_sansio::client::{Client, ClientConfig, ClientInput, ClientOutput, Device};
 use mles_sansio::{Config, ConnId, Now, Seed};
 use serde_json::{Value, json};
 
@@ -195,14 +195,17 @@ fn the_client_sends_its_device() {
     );
     let device = Device::new("a\"b", Some(PERSON)).unwrap();
     assert!(!format!("{device:?}").contains(PERSON));
-    let mut client = Client::new(ClientConfig::new("Kim", "room"), &Seed([1; 32])).unwrap();
-    let opened = ClientEvent::Opened { conn: ConnId(0) };
+    let config = ClientConfig {
+        device: Some(device),
+        ..ClientConfig::new("Kim", "room")
+    };
+    let mut client = Client::new(config, &Seed([1; 32])).unwrap();
+    let opened = ClientInput::Opened {
+        conn: ConnId(0),
+        features: None,
+    };
     let mut outputs = Vec::new();
-    for input in [
-        ClientInput::SetDevice(device),
-        ClientEvent::Timeout.into(),
-        opened.into(),
-    ] {
+    for input in [ClientInput::Timeout, opened] {
         outputs.extend(client.step(Now::default(), input));
     }
     let expected = json!({"uid": "Kim", "channel": "room", "device": "a\"b", "person": PERSON});

@@ -1,6 +1,6 @@
 //! A client against servers whose frames the test writes (E4).
 
-use mles_sansio::client::{ClientConfig, ClientEvent, ClientInput};
+use mles_sansio::client::{ClientConfig, ClientInput};
 use mles_sansio::{Frame, HEADER_MAX};
 
 use crate::client::harness::{Run, config};
@@ -17,7 +17,11 @@ fn connect(config: ClientConfig) -> Run {
 
 /// The same after an empty replay.
 fn joined() -> Run {
-    let mut run = connect(config());
+    joined_with(config())
+}
+
+fn joined_with(config: ClientConfig) -> Run {
+    let mut run = connect(config);
     run.answer("0");
     run.replay_and_mark("");
     run
@@ -62,7 +66,7 @@ fn no_message_is_sent_before_k() {
     assert_eq!(run.log(), "> c");
 
     let mut idle = connect(config());
-    idle.event(ClientEvent::Finish);
+    idle.event(ClientInput::Finish);
     assert_eq!(idle.log(), "close");
 }
 
@@ -71,7 +75,7 @@ fn no_message_is_sent_before_k() {
 fn a_finishing_client_waits_for_its_receipts() {
     let mut run = joined();
     run.send_message("a");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     assert_eq!(run.log(), "> a");
     run.receipt((1, 1), 1);
     run.closed(1000);
@@ -81,15 +85,17 @@ fn a_finishing_client_waits_for_its_receipts() {
 /// A8.5
 #[test]
 fn a_slowed_client_waits_for_its_receipts_until_the_pong() {
-    let mut run = Run::new(config());
+    let mut run = Run::new(ClientConfig {
+        keep_alive: true,
+        ..config()
+    });
     run.features().marks_live = true;
     run.features().has_entries = true;
-    run.set(|options| options.keep_alive = true);
     run.opened();
     run.answer("0");
     run.replay_and_mark("");
     run.send_message("a b");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.wait(1.0);
     let conn = run.pings.pop().unwrap();
     for _ in 0..10 {
@@ -118,7 +124,7 @@ fn a_slowed_client_waits_for_its_receipts_until_the_pong() {
 fn the_answer_to_a_close_frame_does_not_replace_a_receipt() {
     let mut run = joined();
     run.send_message("a");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     let without_receipt = |run: &mut Run| {
         run.wait(2.0);
         run.closed(1000);
@@ -145,7 +151,7 @@ fn the_answer_to_a_close_frame_does_not_replace_a_receipt() {
 fn a_client_that_may_only_read_does_not_succeed() {
     let mut run = connect(config());
     run.send_message("a");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.answer(r#"0,"rights":"read""#);
     run.closed(1000);
     assert_eq!(run.log(), "> a, close, Refused { code: 4001 }");
@@ -154,8 +160,10 @@ fn a_client_that_may_only_read_does_not_succeed() {
 /// E4.6
 #[test]
 fn a_pong_does_not_replace_a_receipt() {
-    let mut run = Run::new(config());
-    run.set(|options| options.keep_alive = true);
+    let mut run = Run::new(ClientConfig {
+        keep_alive: true,
+        ..config()
+    });
     run.features().marks_live = true;
     run.features().has_entries = true;
     run.opened();
@@ -176,10 +184,12 @@ fn a_pong_does_not_replace_a_receipt() {
 
 #[test]
 fn a_message_that_is_left_out_needs_no_receipt() {
-    let mut run = joined();
-    run.set(|options| options.skip_too_big = true);
+    let mut run = joined_with(ClientConfig {
+        skip_too_big: true,
+        ..config()
+    });
     run.send_message("too-big");
-    run.event(ClientEvent::Finish);
+    run.event(ClientInput::Finish);
     run.closed(1009);
     run.again();
     run.log.clear();
@@ -254,19 +264,21 @@ fn a_receipt_from_another_server_skips_no_message() {
     let frame = Frame::text("{\"accepted\":0}\n");
     let batch = run
         .client
-        .step(run.now, ClientEvent::Frame { conn, frame })
+        .step(run.now, ClientInput::Frame { conn, frame })
         .count();
     assert!(batch < 299);
     run.receipt((2, 1), 299);
-    run.event(ClientEvent::Written { conn });
+    run.event(ClientInput::Written { conn });
     assert_eq!(batch + run.log.len(), 300);
 }
 
 /// E4.2
 #[test]
 fn a_message_that_is_left_out_uses_no_number() {
-    let mut run = joined();
-    run.set(|options| options.skip_too_big = true);
+    let mut run = joined_with(ClientConfig {
+        skip_too_big: true,
+        ..config()
+    });
     run.send_message("a too-big b c");
     run.closed(1009);
     run.again();
@@ -310,8 +322,10 @@ fn payloads_are_compared_on_the_way_to_a_server_without_entries_and_back() {
 /// E4.2, E4.5
 #[test]
 fn a_renamed_client_keeps_its_token_and_its_ids() {
-    let mut run = joined();
-    run.set(|options| options.rename_if_taken = true);
+    let mut run = joined_with(ClientConfig {
+        rename_if_taken: true,
+        ..config()
+    });
     run.enveloped((1, 5), "", "x");
     run.send_message("a b");
     run.reconnect();

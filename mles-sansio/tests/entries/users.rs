@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOutput, Goodbye,
-    ServerFeatures,
+    Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, ServerFeatures,
 };
-use mles_sansio::{ConnId, EntryId, Event, Frame, Now, Seed};
+use mles_sansio::{ConnId, EntryId, Event, Frame, Seed};
 
 use super::random_runs::{Run, SECOND};
 use crate::net::{Packet, Party};
@@ -52,11 +51,9 @@ impl User {
         let mut config = ClientConfig::new(user.to_string(), CHANNEL);
         config.patient = true;
         config.backoff_most = Duration::from_secs(1);
-        let mut client = Client::new(config, seed).unwrap();
-        let mut options = client.options();
-        options.keep_alive = true;
-        options.resend_after_crash = user < RESENDING_END;
-        client.step(Now::default(), options).for_each(drop);
+        config.keep_alive = true;
+        config.resend_after_crash = user < RESENDING_END;
+        let client = Client::new(config, seed).unwrap();
         Self {
             client,
             conn: None,
@@ -79,11 +76,11 @@ impl Run {
     pub(super) fn say(&mut self, user: usize) {
         self.users[user].said += 1;
         let frame = Frame::text(format!("{user} {}", self.users[user].said));
-        self.handle(user, ClientEvent::Send { frame });
+        self.handle(user, ClientInput::Send { frame });
     }
 
     pub(super) fn wake(&mut self, user: usize) {
-        self.handle(user, ClientEvent::Timeout);
+        self.handle(user, ClientInput::Timeout);
     }
 
     /// The client notices a loss. The server may not, and then gets the last packets late.
@@ -152,7 +149,7 @@ impl Run {
             Packet::Frame(frame) => {
                 self.check_frame(user, &frame);
                 self.handle(user, ClientInput::Heard);
-                self.handle(user, ClientEvent::Frame { conn, frame });
+                self.handle(user, ClientInput::Frame { conn, frame });
             }
             Packet::Ping => self.handle(user, ClientInput::Pinged),
             Packet::Pong => self.handle(user, ClientInput::Pong { conn }),
@@ -168,10 +165,10 @@ impl Run {
     fn closed(&mut self, user: usize, how: Goodbye) {
         let conn = self.users[user].conn.take().unwrap();
         self.net.abandon(conn.client);
-        self.handle(user, ClientEvent::Closed { conn: conn.id, how });
+        self.handle(user, ClientInput::Closed { conn: conn.id, how });
     }
 
-    fn handle(&mut self, user: usize, input: impl Into<ClientInput>) {
+    fn handle(&mut self, user: usize, input: ClientInput) {
         let outputs = Vec::from_iter(self.users[user].client.step(self.net.now(0), input));
         let mut next = None;
         for output in outputs {
@@ -181,7 +178,7 @@ impl Run {
                 ClientOutput::Send { conn, frame } => {
                     self.net
                         .send(open.as_ref().unwrap().client, Packet::Frame(frame));
-                    next = Some(ClientEvent::Written { conn }.into());
+                    next = Some(ClientInput::Written { conn });
                 }
                 ClientOutput::Drop { .. } => self.net.abandon(open.take().unwrap().client),
                 ClientOutput::Deliver { delivery, envelope } => {
@@ -213,11 +210,11 @@ impl Run {
     /// Connects to a random server.
     fn dial(&mut self, user: usize, conn: ConnId) -> ClientInput {
         if self.net.time < self.users[user].away_until {
-            return ClientEvent::Failed {
+            return ClientInput::Failed {
                 conn,
                 lasting: false,
-            }
-            .into();
+                retry_after: None,
+            };
         }
         let host = self.draw(self.net.hosts.len());
         let client = self.net.open(host, &user.to_string(), CHANNEL);
@@ -238,6 +235,9 @@ impl Run {
         let mut features = ServerFeatures::default();
         features.marks_live = true;
         features.has_entries = user != PLAIN;
-        ClientInput::Opened { conn, features }
+        ClientInput::Opened {
+            conn,
+            features: Some(features),
+        }
     }
 }

@@ -3,13 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::hash::Hash;
-use std::sync::Arc;
 use std::time::Duration;
 
-use mles_backbone::history::{Action as AdapterAction, Adapter};
-use mles_backbone::{Opening, SentById};
-use mles_sansio::access::Channels;
-use mles_sansio::history::{self, Deletion, Retention, Retentions};
+use mles_backbone::{Action as AdapterAction, Adapter};
+use mles_backbone::{Opening, Support};
+use mles_sansio::history::{self, Deletion};
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{
     ConnId, Ending, EntryId, Event, Frame, Input, Instant, Node, NodeId, Nonces, Notice, Now,
@@ -21,7 +19,7 @@ use crate::bounds::{Bounds, LOST_WRITES_MAX, Lost, Restart, Timeout};
 use crate::checks::{Checked, require};
 use crate::member::{MESSAGE, Member};
 use crate::network::{End, NODES_MAX, Packet};
-use crate::settings::{config, seed};
+use crate::settings::{seed, with_archive};
 use crate::store::{ROOM, Store, is_message};
 use crate::{FIRST, START};
 
@@ -102,7 +100,7 @@ pub(crate) fn digest(value: impl Hash) -> u128 {
 impl Host {
     pub(crate) fn new(bounds: Bounds, index: usize, peers: &[usize]) -> Checked<Self> {
         let mut host = Self {
-            node: Node::new(config(&bounds), &seed(index)),
+            node: Node::new(with_archive(&bounds), &seed(index)),
             runtime: Runtime {
                 index,
                 peers: peers.iter().map(|peer| PeerId(*peer as u32)).collect(),
@@ -154,6 +152,7 @@ impl Host {
         }
         self.node
             .history(ROOM)
+            .map(|record| &record.entry)
             .filter(|entry| is_message(&entry.frame))
             .collect()
     }
@@ -186,18 +185,6 @@ impl Host {
     }
 
     fn start(&mut self) {
-        if self.bounds.has_members() {
-            let kept = self
-                .bounds
-                .has_archives
-                .then(|| (Channels::One(ROOM.into()), Retention::Forever));
-            self.queue(history::Input::Enable(Arc::new(Retentions::new(
-                Vec::from_iter(kept),
-            ))));
-            // Only a replica compares a channel of which it has no message left (V9.3).
-            let is_replica = self.bounds.events.restart == Some(Restart::Damage);
-            self.queue(history::Input::EnableRepair { is_replica });
-        }
         self.inputs.extend(self.runtime.store.inputs());
         self.queue(Event::Peers {
             peers: self.runtime.peers.clone(),
@@ -266,7 +253,8 @@ impl Host {
 
     fn open(&mut self, end: End) {
         if let Some(database) = usize::from(end.peer).checked_sub(FIRST) {
-            let adapter = Adapter::disabled(Opening {
+            let adapter = Adapter::new(Opening {
+                support: Support::Messages,
                 backbone: NodeId::backbone(database as u64),
                 peer_key: self.node.config().peering.key.clone(),
                 nonces: NONCES,
@@ -321,7 +309,7 @@ impl Host {
         runtime.repair_inputs = 0;
         runtime.is_member_in_group = false;
         runtime.has_restarted = true;
-        self.node = Node::new(config(&self.bounds), &seed(NODES_MAX));
+        self.node = Node::new(with_archive(&self.bounds), &seed(NODES_MAX));
         self.start();
         if !self.needs_store() {
             self.runtime.store = Store::default();
@@ -478,14 +466,11 @@ impl Host {
 
 /// Without channels and deletions, an adapter needs no database.
 fn answers_of(adapter: &mut Adapter, frame: &Frame) -> Vec<Packet> {
-    let (actions, _) = adapter.handle(
-        mles_backbone::Event::Frame(frame.clone()).into(),
-        &SentById::new(),
-    );
+    let actions = adapter.handle(mles_backbone::Event::Frame(frame.clone()));
     let packet = |action| {
-        if let AdapterAction::Basic(mles_backbone::Action::Send(frames)) = action {
+        if let AdapterAction::Send(frames) = action {
             Packet::Frames(frames.iter().cloned().collect())
-        } else if let AdapterAction::Basic(mles_backbone::Action::Close(why)) = action {
+        } else if let AdapterAction::Close(why) = action {
             Packet::Closed(Ending::CloseFrame(why.code()))
         } else {
             panic!("the model does not support {action:?}")

@@ -70,8 +70,8 @@ impl Server {
         }
     }
 
-    /// Starts another node with the same store, after a pause. `first` precedes the stored history.
-    pub(super) fn restart(&mut self, pause: Duration, first: Option<Input>) {
+    /// Starts another node with the same store, after a pause.
+    pub(super) fn restart(&mut self, pause: Duration) {
         let seed = mles_sansio::Seed([u8::try_from(self.records.len() % 7).unwrap(); 32]);
         let mut world = World::seeded(self.world.node.config().clone(), &seed);
         world.now.unix = self.world.now.unix;
@@ -79,7 +79,6 @@ impl Server {
         let former = std::mem::replace(self, Self::without_rules(world));
         (self.records, self.watches) = (former.records.clone(), former.watches.clone());
         self.set_rules(Vec::new());
-        first.into_iter().for_each(|it| self.step(it));
         for (channel, record) in former.records {
             self.step(Input::Restore { channel, record });
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use mles_sansio::access::Rules;
 use mles_sansio::history::{self, Retention, Retentions};
 use mles_sansio::publish::Caller;
-use mles_sansio::silence::{self, Expectations};
+use mles_sansio::silence::Expectations;
 use mles_sansio::{Config, Frame, Input, Key, Output, auth};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -24,34 +24,37 @@ const PRIVATE: &str = "_0aaaaaaaaaaaaaaaaaaaa";
 
 /// A network in which each host dials its entry of `above`. Hosts in `older` lack the extensions.
 fn network(above: &[Option<usize>], older: &[usize]) -> Net {
-    network_with(above, older, |_| (), |_| Retentions::default())
+    network_with(above, older, |_, _| ())
 }
 
 /// Host 1 is below host 0, and both have these settings.
-fn pair(change: impl FnOnce(&mut Config)) -> Net {
-    network_with(&TREE[..2], &[], change, |_| Retentions::default())
+fn pair(change: impl Fn(&mut Config)) -> Net {
+    network_with(&TREE[..2], &[], |_, config| change(config))
 }
 
 fn network_with(
     above: &[Option<usize>],
     older: &[usize],
-    change: impl FnOnce(&mut Config),
-    retentions: impl Fn(usize) -> Retentions,
+    change: impl Fn(usize, &mut Config),
 ) -> Net {
     let mut config: Config = config(50);
     config.peering.key = Key::new(b"peers");
     config.peering.backoff_max = Duration::from_secs(2);
-    change(&mut config);
-    let mut net = Net::of(above.iter().map(|_| config.clone()));
+    let mut net = Net::of((0..above.len()).map(|host| {
+        let archive = (!older.contains(&host)).then(history::Archive::default);
+        let mut config = Config {
+            archive,
+            ..config.clone()
+        };
+        change(host, &mut config);
+        config
+    }));
     net.outputs = Some(Vec::new());
     net.add_engine(crate::engine::Limits {
         entries: 50,
         ..LIMITS
     });
     for (host, above) in above.iter().enumerate() {
-        if !older.contains(&host) {
-            net.step(host, history::Input::Enable(Arc::new(retentions(host))));
-        }
         let rules = Rules::new(vec![rule("all", &format!("*,{PRIVATE}"))]);
         net.step(host, Input::SetRules(Arc::new(rules)));
         net.peers(host, above.as_slice());
@@ -203,15 +206,12 @@ fn a_prefix_does_not_keep_a_dead_channel() {
 fn an_archive_gets_every_channel_of_a_shared_database() {
     // G2.10: host 1 reads the archive of host 0.
     let keeps_all = Retentions::new(vec![(pattern("*"), Retention::Forever)]);
-    let mut net = network_with(
-        &[Some(FIRST); 3],
-        &[],
-        |_| (),
-        |host| match host {
+    let mut net = network_with(&[Some(FIRST); 3], &[], |host, config| {
+        config.archive.get_or_insert_default().retentions = Arc::new(match host {
             0 => keeps_all.clone(),
             _ => keeps_all.clone().into_remote(),
-        },
-    );
+        });
+    });
     for channel in ["family", PRIVATE] {
         post(&mut net, 2, &format!("{channel}=1"));
         net.settle(0);
@@ -222,10 +222,11 @@ fn an_archive_gets_every_channel_of_a_shared_database() {
 
 /// A network whose host 2 expects a message on `house.*` every 20 minutes, and has seen one from host 3.
 fn watching_network() -> Net {
-    let mut net = network(&TREE, &[]);
     let rules = vec![(pattern("house.*"), Some(20 * MINUTE))];
     let expectations = Expectations::new(rules, "alarms".into());
-    net.step(2, silence::Input::Enable(expectations));
+    let mut net = network_with(&TREE, &[], |host, config| {
+        config.expectations = (host == 2).then(|| expectations.clone())
+    });
     post(&mut net, 3, "house.pump=1");
     net.settle(0);
     net

@@ -83,7 +83,7 @@ fn a_cursor_outlasts_a_restart_and_can_be_a_time() {
     server.post("b=1 a=2");
     let (_, cursor) = server.replay("*", json!({}));
     server.post("b=3 a=4");
-    server.restart(MINUTE, None);
+    server.restart(MINUTE);
     server.post("c=5");
     for cursor in [cursor, Cursor::at_time(START + 3000).to_string()] {
         let (replay, _) = server.replay("*", json!({"cursor": cursor}));
@@ -138,9 +138,15 @@ fn a_channel_that_was_evicted_long_ago_is_a_gap() {
 /// Z2.3, V4.2
 #[test]
 fn a_replay_has_no_expired_message() {
-    let mut server = Server::new(config(9));
-    let retentions = Retentions::new(vec![(pattern("a"), Retention::For(MINUTE))]);
-    server.step(history::Input::Enable(retentions.into()));
+    let retentions = Retentions::new(vec![(pattern("a"), Retention::For(MINUTE))]).into();
+    let archive = Some(history::Archive {
+        retentions,
+        ..Default::default()
+    });
+    let mut server = Server::new(mles_sansio::Config {
+        archive,
+        ..config(9)
+    });
     server.post("a=1 b=2");
     server.wait(2 * MINUTE);
     server.post("a=3");

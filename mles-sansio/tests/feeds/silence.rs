@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use mles_sansio::Input;
 use mles_sansio::alert::Alert;
 use mles_sansio::silence::{self, Expectations};
 
@@ -12,7 +11,7 @@ use crate::common::text_of;
 const SECOND: Duration = Duration::from_secs(1);
 const NOTHING: [&str; 0] = [];
 
-fn enable() -> Input {
+fn expectations() -> Expectations {
     let rules = [
         ("house.*", Some(20 * MINUTE)),
         ("house.door", None),
@@ -20,13 +19,14 @@ fn enable() -> Input {
         ("backup", Some(24 * 60 * MINUTE)),
     ];
     let rules = rules.map(|(channels, span)| (pattern(channels), span));
-    silence::Input::Enable(Expectations::new(rules.into(), "house.alarms".into())).into()
+    Expectations::new(rules.into(), "house.alarms".into())
 }
 
 fn server() -> Server {
-    let mut server = Server::new(config(9));
-    server.step(enable());
-    server
+    Server::new(mles_sansio::Config {
+        expectations: Some(expectations()),
+        ..config(9)
+    })
 }
 
 fn alarms(server: &Server) -> Vec<String> {
@@ -75,7 +75,7 @@ fn a_restart_repeats_no_alarm_and_forgets_no_recovery() {
     let mut server = server();
     server.post("house.pump=on");
     assert_eq!(wait(&mut server, 21 * MINUTE), ["house.pump is silent"]);
-    server.restart(MINUTE, Some(enable()));
+    server.restart(MINUTE);
     assert_eq!(wait(&mut server, 60 * MINUTE), NOTHING);
     server.post("house.pump=on");
     assert_eq!(wait(&mut server, SECOND), ["house.pump is back"]);
@@ -85,7 +85,7 @@ fn a_restart_repeats_no_alarm_and_forgets_no_recovery() {
 fn after_a_long_stop_the_senders_have_their_interval_to_return() {
     let mut server = server();
     server.post("house.pump=on house.boiler=on");
-    server.restart(600 * MINUTE, Some(enable()));
+    server.restart(600 * MINUTE);
     assert_eq!(wait(&mut server, 19 * MINUTE), NOTHING);
     server.post("house.pump=on");
     assert_eq!(wait(&mut server, MINUTE), ["house.boiler is silent"]);
@@ -95,7 +95,7 @@ fn after_a_long_stop_the_senders_have_their_interval_to_return() {
 fn a_restart_postpones_an_alarm_by_at_most_two_hours() {
     let mut server = server();
     server.post("backup=done");
-    server.restart(23 * 60 * MINUTE, Some(enable()));
+    server.restart(23 * 60 * MINUTE);
     assert_eq!(wait(&mut server, 119 * MINUTE), NOTHING);
     assert_eq!(wait(&mut server, MINUTE), ["backup is silent"]);
 }

@@ -297,7 +297,7 @@ fn a_server_that_reads_another_archive_leaves_unused_channels() {
     let rules = vec![(Channels::One(ROOM.into()), Retention::Forever)];
     let remote = Arc::new(Retentions::new(rules).into_remote());
     let mut server = Server::disabled(config(9));
-    server.step(history::Input::Enable(remote));
+    server.configure(|archive| archive.retentions = remote);
     let peer = server.link_above(A);
     let conn = server.join(json!({}));
     assert_eq!(

@@ -3,7 +3,7 @@
 use mles_sansio::Seed;
 use mles_sansio::history::{Input, Retention};
 
-use super::harness::{config, enable, erase};
+use super::harness::{archive, config, erase};
 use super::store::{ROOM, is_message};
 use crate::net::Net;
 
@@ -11,8 +11,8 @@ use crate::net::Net;
 fn after_deletion(texts: &[&str], is_bridge_open: bool) -> (Net, usize) {
     let mut config = config(9);
     config.bridges = vec!["wss://older.example".into()];
+    config.archive = archive(Retention::Off);
     let mut net = Net::of([config]);
-    net.step(0, enable(Retention::Off));
     let eve = net.foreign_join("eve", ROOM);
     let alice = net.join(0, "alice", ROOM);
     texts.iter().for_each(|text| net.say(alice, text));
@@ -39,7 +39,6 @@ fn a_deleted_payload_is_accepted_only_live() {
     let (mut net, eve) = after_deletion(&["secret", "plain"], true);
     let deletion = net.hosts[0].node.deletions().next().unwrap().clone();
     net.restart(0, &Seed([9; 32]), &[]);
-    net.step(0, enable(Retention::Off));
     net.step(0, Input::RestoreDeletion(deletion));
     let bob = net.join(0, "bob", ROOM);
     net.settle(60);

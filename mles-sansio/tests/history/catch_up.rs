@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{
-    self, Archived, Fetch, Fetched, Hole, HoleKind, Input, MemoryRows, Progress, Retention,
-    Retentions, Rows, Scan, Stub,
+    self, Archived, Fetch, Fetched, Hole, HoleKind, MemoryRows, Progress, Retention, Retentions,
+    Rows, Scan, Stub,
 };
 use mles_sansio::{EntryId, NodeId};
 use serde_json::{Value, json};
@@ -178,9 +178,9 @@ fn each_batch_has_the_time_of_a_replay() {
 fn slow_readers_leave_room_for_another_channel() {
     let mut server = Server::disabled(config(2));
     let rules = [ROOM, "quiet"].map(|name| (Channels::One(name.into()), Retention::Forever));
-    server.step(Input::Enable(Retentions::new(rules.to_vec()).into()));
+    server.configure(|archive| archive.retentions = Retentions::new(rules.to_vec()).into());
     // Two messages take more than half of the limit.
-    server.step(Input::LimitCatchUps(3_500_000));
+    server.configure(|archive| archive.catch_up_bytes = 3_500_000);
     server.post(&vec!["m".repeat(1_000_000); 3].join(" "));
     let slow = [(); 5].map(|()| {
         server.stalled.insert(server.next_conn());
@@ -196,7 +196,7 @@ fn slow_readers_leave_room_for_another_channel() {
 /// The channel has a file and then these messages. Returns the fields for a reader of those.
 fn after_a_file(limit: u64, messages: &str) -> (Server, Value) {
     let mut server = Server::kept(2);
-    server.step(Input::LimitCatchUps(limit));
+    server.configure(|archive| (archive.catch_up_bytes, archive.serves_feeds) = (limit, true));
     let file = server.post(&"f".repeat(1_000_000)).remove(0);
     server.post(messages);
     (server, json!({"start": file.ts + 1}))
@@ -242,7 +242,6 @@ fn a_fast_reader_waits_for_room_only_once() {
 #[test]
 fn a_feed_that_waits_at_a_large_message_of_the_window_delays_nobody() {
     let (mut server, rest) = after_a_file(1, "m0");
-    server.step(Input::EnableFeeds);
     let first = server.join(json!({"feed": true, "watch": 0}));
     let large = "m".repeat(100_000);
     server.post(&format!("m1 m2 m3 m4 {large}"));

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
-use mles_sansio::history::{Deletion, DoubtedDates, IdRange, Input, Loss, TrustedTime};
-use mles_sansio::{DateCorrection, Name, Output};
+use mles_sansio::history::{Deletion, DoubtedDates, GeneralLoss, IdRange, Input, TrustedTime};
+use mles_sansio::{DateCorrection, Output};
 use serde_json::json;
 
 use super::harness::{A, B, HOUR, Server, caller, record, rule};
@@ -346,8 +346,12 @@ fn after_a_misdated_loss(is_clock_right: bool) -> Server {
     if is_clock_right {
         server.world.now.unix = right;
     }
-    let loss = Loss::new(Name::default(), A, 1, right + DAY);
-    server.step(Input::RestoreLoss(loss));
+    let loss = GeneralLoss {
+        origin: A,
+        number: 1,
+        ts: right + DAY,
+    };
+    server.step(Input::RestoreGeneralLoss(loss));
     server.world.now.unix = right;
     server.post("m1");
     server
@@ -369,8 +373,12 @@ fn a_loss_is_corrected_even_if_no_message_has_a_wrong_date() {
 #[test]
 fn a_loss_with_a_date_that_the_clock_has_never_shown_causes_no_correction() {
     let mut server = trusting(START);
-    let loss = Loss::new(Name::default(), A, 1, START + DAY);
-    server.step(Input::RestoreLoss(loss));
+    let loss = GeneralLoss {
+        origin: A,
+        number: 1,
+        ts: START + DAY,
+    };
+    server.step(Input::RestoreGeneralLoss(loss));
     server.post("m1");
     assert_eq!(correction(&server), None);
 }

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use mles_sansio::Record;
 use mles_sansio::access::Rights;
 use mles_sansio::history::{
     Archived, Hole, Input, MemoryRows, Progress, Retention, Rows, Scan, answer_feed,
@@ -78,7 +79,7 @@ fn below_an_upstream_a_feed_waits_for_the_history_of_exact_names() {
 /// Posts five messages, and resumes a feed after the first. Returns what the feed receives.
 fn resume_from_archive(loses_third: bool) -> String {
     let mut server = Server::kept(2);
-    server.step(Input::EnableFeeds);
+    server.configure(|archive| archive.serves_feeds = true);
     let first = server.join(json!({"feed": true, "watch": 0}));
     server.post("m1 m2 m3 m4 m5");
     if loses_third {
@@ -143,7 +144,7 @@ impl Rows for DamagedIndex {
 #[test]
 fn an_evicted_message_that_a_damaged_index_hides_is_a_gap() {
     let mut server = Server::kept(2);
-    server.step(Input::EnableFeeds);
+    server.configure(|archive| archive.serves_feeds = true);
     let first = server.join(json!({"feed": true, "watch": 0}));
     let hidden = server.post("m1 m2 m3 m4 m5")[2].seq;
     let cursor = server.envelope_with(first, "at")["cursor"].take();
@@ -164,8 +165,8 @@ fn an_evicted_message_that_a_damaged_index_hides_is_a_gap() {
 fn a_feed_needs_no_archive_if_the_window_suffices_or_its_watch_is_small() {
     for (limit, watch, expected) in [(9, 10_000, "m2 m3 m4 m5"), (2, 9_999, "gap m4 m5")] {
         let mut server = Server::kept(limit);
+        server.configure(|archive| archive.serves_feeds = true);
         server.step(Input::RestoreStamps(Box::default()));
-        server.step(Input::EnableFeeds);
         server.wait(HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         server.post("m1 m2 m3 m4 m5");
@@ -181,14 +182,19 @@ fn a_feed_needs_no_archive_if_the_window_suffices_or_its_watch_is_small() {
 fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
     for (has_late, expected) in [(false, "m2 m3 m4 m5"), (true, "gap m2 m3 m4 m5")] {
         let mut server = Server::with(config(2), Retention::For(HOUR));
+        server.configure(|archive| archive.serves_feeds = true);
         server.step(Input::RestoreStamps(Box::default()));
-        server.step(Input::EnableFeeds);
         server.wait(2 * HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         let posted = server.post("m1 m2 m3 m4 m5");
         let cursor = server.envelope_with(first, "at")["cursor"].take();
         let mut rows = server.store.rich_rows();
-        rows.late = has_late.then(|| Archived::from(record(B, 1, 1)).stamped(posted[0].ts + 1));
+        rows.late = has_late.then(|| {
+            Archived::from(Record {
+                stamp: posted[0].ts + 1,
+                ..record(B, 1, 1)
+            })
+        });
         server.hold_fetches();
         let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
         let archive = [(ROOM.into(), rows)];
@@ -205,8 +211,8 @@ fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
 fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
     for (origin, expected) in [(C, "m2 b2 c1 m3 m4 m5"), (B, "m2 b2 gap b1 m3 m4 m5")] {
         let mut server = Server::kept(2);
+        server.configure(|archive| archive.serves_feeds = true);
         server.step(Input::RestoreStamps(Box::default()));
-        server.step(Input::EnableFeeds);
         server.wait(HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         let posted = server.post("m1 m2 m3 m4 m5");
@@ -215,7 +221,10 @@ fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
         let copy = record(B, 2, posted[1].ts + 1 - START);
         server.store.records.push(copy);
         let mut rows = server.store.rich_rows();
-        rows.late = Some(Archived::from(record(origin, 1, 1)).stamped(posted[1].ts + 2));
+        rows.late = Some(Archived::from(Record {
+            stamp: posted[1].ts + 2,
+            ..record(origin, 1, 1)
+        }));
         server.hold_fetches();
         let resumed = server.join(json!({"feed": true, "watch": 10_000, "cursor": cursor}));
         let archive = [(ROOM.into(), rows)];

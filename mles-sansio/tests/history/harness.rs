@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
-use mles_sansio::history::{self, Deletion, Fetch, Fetched, Retention, Retentions};
+use mles_sansio::history::{
+    self, Archive, Deletion, Fetch, Fetched, RepairRole, Retention, Retentions,
+};
 use mles_sansio::publish::Caller;
 use mles_sansio::{
     Config, Entry, EntryId, Event, Frame, GroupId, Input, Key, NodeId, Nonces, Output, PeerId,
@@ -56,9 +58,13 @@ pub(super) fn config(limit: usize) -> Config {
     config
 }
 
-pub(super) fn enable(keep: Retention) -> history::Input {
+/// An archive with this rule for the test's channel.
+pub(super) fn archive(keep: Retention) -> Option<Archive> {
     let rules = vec![(Channels::One(ROOM.into()), keep)];
-    history::Input::Enable(Arc::new(Retentions::new(rules)))
+    Some(Archive {
+        retentions: Arc::new(Retentions::new(rules)),
+        ..Archive::default()
+    })
 }
 
 pub(super) fn erase(record: &Entry) -> history::Input {
@@ -106,12 +112,28 @@ impl Server {
     }
 
     pub(super) fn with(config: Config, keep: Retention) -> Self {
-        let mut server = Self::disabled(config);
-        server.step(enable(keep));
-        server
+        Self::disabled(Config {
+            archive: archive(keep),
+            ..config
+        })
     }
 
-    /// A server whose runtime does not enable the extension.
+    /// Changes the settings of the archive, before the first step.
+    pub(super) fn configure(&mut self, change: impl FnOnce(&mut Archive)) {
+        self.world
+            .configure(|config| change(config.archive.get_or_insert_default()));
+    }
+
+    pub(super) fn enable_repair(&mut self, is_replica: bool) {
+        let role = if is_replica {
+            RepairRole::Replica
+        } else {
+            RepairRole::Server
+        };
+        self.configure(|archive| archive.repair = Some(role));
+    }
+
+    /// A server with exactly these settings. By default, they lack the extension.
     pub(super) fn disabled(config: Config) -> Self {
         let mut world = World::new(config);
         world.advance(SECOND);

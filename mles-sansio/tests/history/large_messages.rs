@@ -112,7 +112,7 @@ fn all_channels_share_the_limit_on_waiting_messages() {
     config.history_bytes = 100_000;
     let mut server = Server::disabled(config);
     let rules = [ROOM, "other"].map(|name| (Channels::One(name.into()), Retention::Forever));
-    server.step(history::Input::Enable(Retentions::new(rules.into()).into()));
+    server.configure(|archive| archive.retentions = Retentions::new(rules.into()).into());
     let conn = join(&mut server, true);
     server.join(json!({"channel": "other", "live_stubs": true}));
     server.hold_fetches();

@@ -1,8 +1,8 @@
 //! The frames `want` and `found`, with a peer that the test plays (spec: Z5).
 
 use mles_sansio::access::Channels;
-use mles_sansio::history::{self, Retention, Retentions};
-use mles_sansio::silence::{self, Expectations};
+use mles_sansio::history::{Retention, Retentions};
+use mles_sansio::silence::Expectations;
 use mles_sansio::{Frame, Input};
 use serde_json::{Value, json};
 
@@ -27,10 +27,9 @@ fn take(server: &mut Server, peer: Peer, field: &str) -> Value {
 fn below() -> (Server, Peer) {
     let mut server = Server::new(9);
     let rules = vec![(Channels::Prefix("house.".into()), Some(HOUR))];
-    server.step(silence::Input::Enable(Expectations::new(
-        rules,
-        "alarms".into(),
-    )));
+    server
+        .world
+        .configure(|config| config.expectations = Some(Expectations::new(rules, "alarms".into())));
     let upstream = server.link_above(A);
     assert_eq!(take(&mut server, upstream, "want"), json!([["house."]]));
     server.tell(upstream, json!({"found": [], "complete": true}));
@@ -103,9 +102,9 @@ fn a_private_channel_is_named_only_if_it_is_kept_and_the_link_repairs() {
     ] {
         let mut server = Server::disabled(config(9));
         let rules = vec![(Channels::One(kept.into()), Retention::Forever)];
-        server.step(history::Input::Enable(Retentions::new(rules).into()));
+        server.configure(|archive| archive.retentions = Retentions::new(rules).into());
         if repairs {
-            server.step(history::Input::EnableRepair { is_replica: false });
+            server.enable_repair(false);
         }
         post(&mut server, PRIVATE);
         let peer = server.link(A, true);

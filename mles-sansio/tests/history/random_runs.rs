@@ -18,7 +18,7 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::harness::{caller, config, enable, erase, split};
+use super::harness::{archive, caller, config, erase, split};
 use super::store::{ROOM, Store, is_message};
 use crate::backbone::LIMITS;
 use crate::common::START;
@@ -106,8 +106,13 @@ struct Run {
 
 impl Run {
     fn new(hosts: &[Host], engine_window: Option<usize>) -> Self {
-        let configs = hosts.iter().map(|(_, limit, _)| {
+        let configs = hosts.iter().map(|(kind, limit, _)| {
             let mut config = config(*limit);
+            config.archive = match kind {
+                Kind::Keeps => archive(Retention::Forever),
+                Kind::WindowOnly => archive(Retention::Off),
+                Kind::Older => None,
+            };
             config.peering.backoff_max = Duration::from_secs(2);
             config.peering.link_bytes = 200;
             config
@@ -134,11 +139,6 @@ impl Run {
     }
 
     fn start(&mut self, host: usize) {
-        match self.kinds[host] {
-            Kind::Keeps => self.net.step(host, enable(Retention::Forever)),
-            Kind::WindowOnly => self.net.step(host, enable(Retention::Off)),
-            Kind::Older => {}
-        }
         for input in self.stores[host].inputs() {
             self.net.step(host, input);
         }

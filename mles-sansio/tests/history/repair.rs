@@ -22,7 +22,7 @@ pub(super) fn hole_at(record: &Record) -> Loss {
 /// A server whose archive contains these messages of A, and holes that end at these numbers.
 fn archive(numbers: &[u64], holes: &[u64]) -> Server {
     let mut server = Server::kept(9);
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     server
         .store
         .records
@@ -219,7 +219,7 @@ fn an_asker_takes_only_the_holes_that_it_doubts() {
 #[test]
 fn a_copy_revives_neither_a_deleted_nor_an_expired_message() {
     let mut server = Server::with(config(9), Retention::For(HOUR));
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     server.wait(2 * HOUR);
     let recent = |seq| record(A, seq, 2 * HOUR.as_micros() as u64 + seq);
     server.store.records.push(recent(4));
@@ -278,7 +278,7 @@ fn frames_that_do_not_fit_the_request_end_the_link() {
 #[test]
 fn messages_that_have_expired_on_the_supplier_fill_no_hole() {
     let mut server = Server::with(config(9), Retention::For(HOUR));
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     server
         .store
         .records
@@ -328,7 +328,7 @@ fn only_an_archive_of_latest_messages_lists_what_it_has_replaced() {
         (Retention::Forever, "00000000000a.3.3"),
     ] {
         let mut server = Server::with(config(9), keep);
-        server.step(Input::EnableRepair { is_replica: false });
+        server.enable_repair(false);
         server.store.records.push(record(A, 3, 3));
         server.store.expired.push(hole_at(&record(A, 2, 2)));
         assert_eq!(asking(&mut server).1["rows"], rows);
@@ -339,7 +339,7 @@ fn only_an_archive_of_latest_messages_lists_what_it_has_replaced() {
 #[test]
 fn an_archive_of_latest_messages_does_not_fill_a_vague_hole() {
     let mut server = Server::with(config(9), Retention::Latest);
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     server.store.records.push(record(A, 1, 1));
     let (peer, _) = asking(&mut server);
     server.tell(peer, copies(1, "", &hole(6)));
@@ -436,7 +436,7 @@ fn copies_wait_for_the_join_of_their_channel() {
 #[test]
 fn copies_wait_for_messages_that_are_queued_on_the_link() {
     let mut server = Server::kept(4 * BATCH);
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     let peer = server.joined_link(B);
     server.stalled.insert(peer.conn);
     server.post(&vec!["m"; 3 * BATCH].join(" "));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use mles_sansio::history::{Deletion, Input};
+use mles_sansio::history::Deletion;
 use mles_sansio::{EntryId, NodeId, Record};
 use serde_json::Value;
 
@@ -78,7 +78,7 @@ fn large_archives_become_equal_and_keep_only_their_common_holes() {
         }
         let [one, other] = servers;
         let mut ends = [(one, A), (other, B)].map(|(mut server, uid)| {
-            server.step(Input::EnableRepair { is_replica: false });
+            server.enable_repair(false);
             let peer = server.link(uid, true);
             server.wait(SECOND);
             (server, peer)

@@ -17,7 +17,7 @@ fn reports_are_offered_only_for_an_archive_that_answers() {
         (Server::new(9), true, json!(null)),
     ] {
         if is_enabled {
-            server.step(Input::EnableReports);
+            server.configure(|archive| archive.reports_storage = true);
         }
         assert_eq!(server.answer(json!({"stored": true}))["stored"], expected);
     }
@@ -27,7 +27,7 @@ fn reports_are_offered_only_for_an_archive_that_answers() {
 #[test]
 fn each_report_covers_the_messages_after_the_previous_one() {
     let mut server = Server::kept(9);
-    server.step(Input::EnableReports);
+    server.configure(|archive| archive.reports_storage = true);
     let sender = server.join(json!({"stored": true}));
     for message in ["m1", "m2", "m3"] {
         server.step(text(sender, message));
@@ -94,7 +94,7 @@ fn a_restored_sender_continues_its_numbers() {
 #[test]
 fn a_sender_that_returns_gets_a_report_on_its_accepted_messages() {
     let mut server = Server::kept(9);
-    server.step(Input::EnableReports);
+    server.configure(|archive| archive.reports_storage = true);
     let first = server.join(json!({"stored": true}));
     server.step(text(first, "m1"));
     server.step(lost(first));

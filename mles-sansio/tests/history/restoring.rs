@@ -1,6 +1,6 @@
 //! A store that has failed, or that is read late (spec: V2.5, V2.6).
 
-use mles_sansio::history::{Input, Loss};
+use mles_sansio::history::{GeneralLoss, Input};
 use mles_sansio::{Sent, envelope};
 use serde_json::json;
 
@@ -12,7 +12,11 @@ use crate::common::START;
 fn a_loss_on_every_channel_concerns_only_readers_from_before_it() {
     let mut server = Server::new(9);
     server.restore(record(A, 1, 10));
-    server.step(Input::RestoreLoss(Loss::new("".into(), B, 1, START + 20)));
+    server.step(Input::RestoreGeneralLoss(GeneralLoss {
+        origin: B,
+        number: 1,
+        ts: START + 20,
+    }));
     assert_eq!(
         server.replay(json!({"since": id(A, 1), "start": START})),
         "answer+gap"

@@ -2,12 +2,12 @@
 
 use mles_sansio::access::Rights;
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Loss, Output, Retention, StoredStamps};
+use mles_sansio::history::{Input, Loss, Retention, StoredStamps};
 use mles_sansio::internal::dated_cursor;
 use mles_sansio::{NodeId, Record, Seed, header};
 use serde_json::{Value, json};
 
-use super::harness::{A, B, C, SECOND, Server, config, enable, erase, id, record, rule};
+use super::harness::{A, B, C, SECOND, Server, archive, config, erase, id, record, rule};
 use super::store::ROOM;
 use crate::common::{START, World, lost};
 
@@ -48,16 +48,14 @@ fn state(server: &Server) -> StoredStamps {
 fn restart(former: &Server, count: usize, stored: StoredStamps) -> Server {
     let mut server = Server::new(9);
     server.world.advance(10 * SECOND);
-    let late = former.history_outputs().find_map(|output| {
-        let Output::Stamp(stamp) = output else {
+    let late = former.outputs.iter().find_map(|output| {
+        let mles_sansio::Output::Store { record, .. } = output else {
             return None;
         };
-        Some(*stamp)
+        (record.stamp > 0).then_some(record.stamp)
     });
-    for (record, stamp) in messages().into_iter().zip([None, late]).take(count) {
-        stamp
-            .into_iter()
-            .for_each(|stamp| server.step(Input::Stamp(stamp)));
+    for (mut record, stamp) in messages().into_iter().zip([None, late]).take(count) {
+        record.stamp = stamp.unwrap_or(0);
         server.restore(record);
     }
     server.step(Input::RestoreStamps(stored.into()));
@@ -280,9 +278,9 @@ fn between_two_batches_a_watcher_hears_of_a_late_message_but_not_of_an_announcem
 fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
     let mut alone = config(9);
     alone.peering.key = None;
+    alone.archive = archive(Retention::Off);
     let mut second = Server::disabled(alone.clone());
     second.world = World::seeded(alone, &Seed([8; 32]));
-    second.step(enable(Retention::Off));
     if let Some(seq) = lost {
         second.step(Input::RestoreLoss(Loss::new(ROOM.into(), run, seq, START)));
     }

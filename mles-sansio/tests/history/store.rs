@@ -91,7 +91,7 @@ impl Rows for RichRows {
         visit: Visit<'_, Archived>,
     ) -> Result<(), Infallible> {
         if let Some(late) = self.late.as_ref().filter(|late| late.record.ts >= floor) {
-            let position = Position::new(late.stamp(), late.record.id());
+            let position = Position::new(late.record.stamp, late.record.id());
             if position == scan.from || (position < scan.from) == scan.is_backward {
                 _ = visit(late.clone());
             }

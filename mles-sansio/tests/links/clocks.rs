@@ -154,8 +154,13 @@ fn a_store_can_follow_a_correction() {
     node.world.enter(1, "bob", "room");
     node.world.now.unix -= 40 * DAY;
     node.link_below(2, B);
-    let history =
-        |node: &Linked| -> Vec<Entry> { node.world.node.history("room").cloned().collect() };
+    let history = |node: &Linked| -> Vec<Entry> {
+        node.world
+            .node
+            .history("room")
+            .map(|record| record.entry.clone())
+            .collect()
+    };
     let mut stored = history(&node);
     let corrections_of = |outputs: Vec<Output>| {
         let corrections = outputs.into_iter().filter_map(|output| match output {
@@ -170,7 +175,11 @@ fn a_store_can_follow_a_correction() {
         entry.ts = corrections[0].apply(entry.ts);
     }
     stored.sort_by_key(Entry::order);
-    assert_eq!((&*corrections[0].channel, stored), ("room", history(&node)));
+    assert_eq!(
+        corrections[0].scope,
+        mles_sansio::Scope::Channel("room".into())
+    );
+    assert_eq!(stored, history(&node));
     assert_eq!(corrections_of(node.world.step(text(1, "next"))), []);
 }
 

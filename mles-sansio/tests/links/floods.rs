@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Closing, ConnId, Frame, NodeId, Violation};
+use mles_sansio::{CloseReason, ConnId, Frame, NodeId, Violation};
 
 use super::frames::{join, label, leave, turn};
 use super::harness::{A, B, C, sent_to};
@@ -37,7 +37,7 @@ fn the_last_sequence_number_changes_the_node_id() {
         assert_eq!(world.node.uid(), former);
         let actions = world.event(text(1, "after"));
         for conn in [2, 4] {
-            assert_eq!(closing(&actions, conn), Some(Closing::Restarting));
+            assert_eq!(closing(&actions, conn), Some(CloseReason::Restarting));
         }
         assert_eq!(world.node.links().count(), 0);
         assert_ne!(world.node.uid(), former);

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Closing, Config, DialFault, Event, NodeId, Output, PeerId, Role};
+use mles_sansio::{Config, DialFault, Event, NodeId, Output, PeerId, Role};
 
 use super::frames::{NONCES, handshake, label};
 use crate::common::{self, World, closing, opened, restored, text, text_of};
@@ -34,7 +34,7 @@ pub(crate) fn sent_to(outputs: &[Output], to: u64) -> Vec<String> {
 
 /// The code with which the outputs close a connection.
 pub(crate) fn closes(outputs: &[Output], conn: u64) -> Option<u16> {
-    closing(outputs, conn).map(Closing::code)
+    closing(outputs, conn).map(|why| why.code())
 }
 
 pub(crate) fn announcement(uid: &str) -> String {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    Closing, ConnId, Ending, Event, NodeId, Notice, Output, Parting, PeerId, Role, Source,
+    CloseReason, ConnId, Ending, Event, NodeId, Notice, Output, Parting, PeerId, Role, Source,
     Violation,
 };
 
@@ -121,7 +121,7 @@ fn parting(outputs: &[Output]) -> (Option<PeerId>, Parting, u64, u64) {
         else {
             return None;
         };
-        Some((*peer, *why, *received, *sent))
+        Some((*peer, why.clone(), *received, *sent))
     });
     told.expect("the end of a link")
 }
@@ -132,7 +132,7 @@ fn closed_links_are_reported_with_the_cause() {
         conn: ConnId(1),
         how: Ending::CloseFrame(code),
     };
-    let violation = Closing::Violation(Violation::LinkFrame);
+    let violation = CloseReason::Violation(Violation::LinkFrame);
     let bad = || common::text(1, "{}");
     for (event, why, shown) in [
         (common::lost(1), Parting::Lost, "the connection was lost"),
@@ -153,12 +153,12 @@ fn closed_links_are_reported_with_the_cause() {
         ),
         (
             Event::Peers { peers: Vec::new() },
-            Parting::Here(Closing::Unneeded),
+            Parting::Here(CloseReason::Unneeded),
             "closed here with 1000: not needed any more",
         ),
         (
             Event::Shutdown,
-            Parting::Here(Closing::Restarting),
+            Parting::Here(CloseReason::Restarting),
             "closed here with 1012: server is restarting: reconnect",
         ),
     ] {
@@ -178,7 +178,7 @@ fn closed_links_are_reported_with_the_cause() {
         node.message(1, A, 1, ts, "one");
         // Bob's announcement was sent, and one message received.
         let outputs = node.event(event);
-        assert_eq!(parting(&outputs), (Some(PeerId(1)), why, 1, 1));
+        assert_eq!(parting(&outputs), (Some(PeerId(1)), why.clone(), 1, 1));
         assert_eq!(why.to_string(), shown);
     }
     // An accepted link has no peer, but a source.

@@ -1,8 +1,7 @@
 //! Engines that hosts share, and the connections of their adapters. In a list of peers, engine `n`
 //! is entry `FIRST + n`.
 
-use mles_backbone::history::{Action as Request, Adapter, Event as Answer};
-use mles_backbone::{Action as BasicRequest, Event as BasicAnswer, Opening, SentById};
+use mles_backbone::{Action as Request, Adapter, Event as Answer, Opening, SentById, Support};
 
 use super::*;
 use crate::engine::{Engine, Limits};
@@ -66,18 +65,12 @@ impl EngineStep {
 
 /// What an adapter's action sends to the node. `None` if the action is for the engine.
 fn packets_for_node(action: &Request) -> Option<Vec<Packet>> {
-    let Request::Basic(action) = action else {
-        return None;
-    };
-    match action {
-        BasicRequest::Send(frames) => Some(frames.iter().cloned().map(Packet::Frame).collect()),
-        BasicRequest::Pong => Some(vec![Packet::Pong]),
-        BasicRequest::Close(why) => Some(vec![Packet::Close(why.code())]),
-        BasicRequest::Subscribe { .. }
-        | BasicRequest::Unsubscribe { .. }
-        | BasicRequest::Read { .. }
-        | BasicRequest::Add { .. }
-        | BasicRequest::Check { .. } => None,
+    if let Request::Send(frames) = action {
+        Some(frames.iter().cloned().map(Packet::Frame).collect())
+    } else if let Request::Close(why) = action {
+        Some(vec![Packet::Close(why.code())])
+    } else {
+        (*action == Request::Pong).then(|| vec![Packet::Pong])
     }
 }
 
@@ -108,12 +101,12 @@ impl Net {
             acceptor: 2,
         };
         let is_older = self.backbones.older_hosts.contains(&host);
-        let new = if is_older {
-            Adapter::disabled
-        } else {
-            |opening| Adapter::new(opening).with_prefixes()
-        };
-        let adapter = new(Opening {
+        let adapter = Adapter::new(Opening {
+            support: if is_older {
+                Support::Messages
+            } else {
+                Support::Names
+            },
             backbone: shared.id,
             peer_key: self.hosts[host].node.config().peering.key.clone(),
             nonces,
@@ -145,8 +138,8 @@ impl Net {
     /// A packet of the node arrives at its adapter.
     pub(super) fn adapter_hears(&mut self, id: u64, packet: Packet) {
         match packet {
-            Packet::Frame(frame) => self.adapter_event(id, BasicAnswer::Frame(frame).into()),
-            Packet::Ping => self.adapter_event(id, BasicAnswer::Ping.into()),
+            Packet::Frame(frame) => self.adapter_event(id, Answer::Frame(frame)),
+            Packet::Ping => self.adapter_event(id, Answer::Ping),
             Packet::Close(_) | Packet::Lost => {
                 self.backbones.sessions.remove(&id);
             }
@@ -154,7 +147,7 @@ impl Net {
         }
     }
 
-    fn adapter_event(&mut self, id: u64, event: Answer) {
+    fn adapter_event(&mut self, id: u64, mut event: Answer) {
         let Some(session) = self.backbones.sessions.get_mut(&id) else {
             return;
         };
@@ -162,21 +155,31 @@ impl Net {
         if let Some(log) = &mut self.log {
             log.push(format!("{:>9} a{} <- {event:?}", self.time, session.host));
         }
-        let known = if let Answer::Read { channel, .. }
-        | Answer::Basic(BasicAnswer::Published { channel, .. }) = &event
+        let known = |channel: &Name| self.backbones.sent.get(channel);
+        if let Answer::Read {
+            channel, snapshot, ..
+        } = &mut event
         {
-            self.backbones.sent.get(channel)
-        } else {
-            None
-        };
-        let none = SentById::new();
-        let (actions, sent) = session.adapter.handle(event, known.unwrap_or(&none));
-        for action in actions {
-            if let (Request::Basic(BasicRequest::Add { channel, entry, .. }), Some(sent)) =
-                (&action, sent)
+            snapshot.sent = known(channel).cloned().unwrap_or_default();
+        } else if let Answer::Published {
+            channel,
+            entry,
+            sent,
+            ..
+        } = &mut event
+        {
+            *sent = known(channel).and_then(|known| known.get(&entry.id()).copied());
+        }
+        for action in session.adapter.handle(event) {
+            if let Request::Add {
+                channel,
+                entry,
+                sent: Some(sent),
+                ..
+            } = &action
             {
                 let known = self.backbones.sent.entry(channel.clone()).or_default();
-                known.insert(entry.id(), sent);
+                known.insert(entry.id(), *sent);
             }
             if let Some(log) = &mut self.log {
                 let session = &self.backbones.sessions[&id];
@@ -186,7 +189,7 @@ impl Net {
                 let late = self.backbones.missing.contains(&Guard::SubscribedFirst);
                 if let Some(session) = self.backbones.sessions.get_mut(&id) {
                     let requests = &mut Rc::make_mut(session).requests;
-                    let read = matches!(action, Request::Basic(BasicRequest::Read { .. }));
+                    let read = matches!(action, Request::Read { .. });
                     let subscription = if late && read {
                         requests.pop_back()
                     } else {
@@ -283,7 +286,7 @@ impl Net {
 
     /// A connection to an engine breaks. What is on the way is lost.
     pub(crate) fn lose_session(&mut self, id: u64) {
-        self.adapter_event(id, BasicAnswer::Lost.into());
+        self.adapter_event(id, Answer::Lost);
     }
 
     pub(crate) fn lose_sessions(&mut self, hosts: impl Fn(usize) -> bool) {

@@ -466,6 +466,10 @@ impl Net {
     }
 
     pub(crate) fn history(&self, host: usize, channel: &str) -> Vec<Entry> {
-        self.hosts[host].node.history(channel).cloned().collect()
+        self.hosts[host]
+            .node
+            .history(channel)
+            .map(|record| record.entry.clone())
+            .collect()
     }
 }

@@ -73,10 +73,13 @@ impl Net {
         self.older.sessions.insert(id, None);
         let conn = self.conn(host);
         self.wire([Party::Node(host, conn), Party::Older(id)]);
-        if self.older.marks {
-            self.step(host, Input::BridgeMarksReplay { dial });
-        }
-        let (role, source) = (Role::Bridged { dial }, Source(0));
+        let (role, source) = (
+            Role::Bridged {
+                dial,
+                marks_live: self.older.marks,
+            },
+            Source(0),
+        );
         self.event(host, Event::Opened { conn, role, source });
         if self.older.pongs {
             self.event(host, Event::Pong { conn });

@@ -14,8 +14,7 @@ use super::Life;
 use crate::recording::inputs::TOKEN;
 
 /// Every input of the module `history`, and its outputs that need no link.
-pub(super) const KINDS: [&str; 14] = [
-    "history Enable",
+pub(super) const KINDS: [&str; 13] = [
     "history RestoreDeletion",
     "history RestoreLoss",
     "history Delete",
@@ -86,7 +85,7 @@ impl Archive {
 }
 
 impl Life<'_> {
-    pub(super) fn choose_retention(&mut self) {
+    pub(super) fn choose_archive(&mut self) -> Option<mles_sansio::history::Archive> {
         self.archive.retention = self.pick(&[
             None,
             Some(Retention::Off),
@@ -95,16 +94,17 @@ impl Life<'_> {
             Some(Retention::For(Duration::from_secs(60))),
             Some(Retention::Forever),
         ]);
+        let retentions =
+            Retentions::new(vec![(Channels::Prefix("".into()), self.archive.retention?)]);
+        Some(mles_sansio::history::Archive {
+            retentions: Arc::new(retentions),
+            ..Default::default()
+        })
     }
 
     /// The first inputs of a new node.
-    pub(super) fn enable_history(&mut self) {
+    pub(super) fn restore_deletions(&mut self) {
         self.archive.fetches.clear();
-        let Some(retention) = self.archive.retention else {
-            return;
-        };
-        let retentions = Retentions::new(vec![(Channels::Prefix("".into()), retention)]);
-        self.handle(Input::Enable(Arc::new(retentions)));
         for deletion in self.archive.deletions.clone() {
             self.handle(Input::RestoreDeletion(deletion));
         }

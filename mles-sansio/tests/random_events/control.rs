@@ -8,10 +8,9 @@ use mles_sansio::control::{Filter, Input, Output, Quota, SendRate};
 
 use super::{Life, NAMES};
 
-pub(super) const KINDS: [&str; 11] = [
+pub(super) const KINDS: [&str; 10] = [
     "control Announce",
     "control Announced",
-    "control SetDefaultRate",
     "control Kick",
     "control Lift",
     "control Pace",
@@ -37,11 +36,10 @@ impl Life<'_> {
         let mut filter = Filter::default();
         filter.uid = Some(self.pick(&NAMES).into());
         filter.channel = self.rarely(&NAMES).map(Into::into);
-        let input = match self.byte() % 5 {
-            4 => Input::Announce(self.pick(&NAMES).into(), Frame::text("problem")),
+        let input = match self.byte() % 3 {
+            2 => Input::Announce(self.pick(&NAMES).into(), Frame::text("problem")),
             0 => Input::Lift(filter),
-            1 => Input::Kick(filter, Duration::from_secs(self.pick(&[0, 5, u64::MAX]))),
-            _ => Input::SetDefaultRate(self.pick(&rates())),
+            _ => Input::Kick(filter, Duration::from_secs(self.pick(&[0, 5, u64::MAX]))),
         };
         self.handle(input);
     }

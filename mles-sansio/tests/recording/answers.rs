@@ -1,11 +1,10 @@
 //! Checks the outputs that must come together in one step.
 
-use mles_sansio::access::Denial;
 use mles_sansio::{CloseReason, Config, Input, Notice, Output, history};
 
 use super::Step;
 
-pub(super) fn check(step: &Step, config: &Config, has_rules: bool) {
+pub(super) fn check(step: &Step, config: &Config) {
     let count = |is_it: fn(&Output) -> bool| step.outputs.iter().filter(|it| is_it(it)).count();
     assert_eq!(
         count(|it| matches!(it, Output::Identified(_))),
@@ -24,7 +23,7 @@ pub(super) fn check(step: &Step, config: &Config, has_rules: bool) {
         "one answer to each `Delete`"
     );
     check_stored_first(step, config);
-    check_refusals(&step.outputs, has_rules);
+    check_refusals(&step.outputs);
 }
 
 /// An accepted message is stored once, before the answer. A rejected message is not stored.
@@ -51,29 +50,18 @@ fn check_stored_first(step: &Step, config: &Config) {
     }
 }
 
-/// Each refusal is followed by one `Close` with the same denial, and is not reported as a violation. Without rules,
-/// only a block has a decision, and any other refusal is a violation.
-fn check_refusals(outputs: &[Output], has_rules: bool) {
+/// A refusal is not also reported as a violation.
+fn check_refusals(outputs: &[Output]) {
     let has_violated = |own| {
         outputs.iter().any(|output| matches!(output, Output::Notice(Notice::Violated { conn, .. }) if *conn == own))
     };
-    let mut refused = Vec::new();
     for output in outputs {
-        if let Output::Decision(decision) = output
-            && let Some(denial) = decision.denial
+        if let Output::Close {
+            conn,
+            why: CloseReason::Denied(_),
+        } = output
         {
-            refused.push((decision.conn, denial));
-            assert!(!has_violated(decision.conn), "{outputs:?}");
-        } else if let Output::Close { conn, why } = *output
-            && let CloseReason::Denied(denial) = why
-        {
-            if !has_rules && denial != Denial::Blocked {
-                assert!(has_violated(conn), "{outputs:?}");
-                continue;
-            }
-            let index = refused.iter().position(|it| *it == (conn, denial));
-            refused.remove(index.expect("a decision precedes the `Close`"));
+            assert!(!has_violated(*conn), "{outputs:?}");
         }
     }
-    assert_eq!(refused, [], "these connections stay open");
 }

@@ -100,12 +100,19 @@ fn output_kind(output: &Output) -> String {
         rejected(why)
     } else if matches!(output, Output::Store { record, .. } if record.sent.is_some()) {
         "Store with sent".into()
-    } else if let Output::Decision(decision) = output {
-        match (decision.denial, decision.was_member) {
-            (None, _) => "admitted".into(),
-            (Some(denial), false) => format!("refused {denial:?}"),
-            (Some(denial), true) => format!("revoked {denial:?}"),
-        }
+    } else if let Output::Admitted { .. } = output {
+        "admitted".into()
+    } else if let Output::Close {
+        why: mles_sansio::CloseReason::Denied(refusal),
+        ..
+    } = output
+    {
+        let what = if refusal.was_member {
+            "revoked"
+        } else {
+            "refused"
+        };
+        format!("{what} {:?}", refusal.denial)
     } else if let Output::Push(push::Output::Ended(_, cause)) = output {
         format!("Ended {cause:?}")
     } else if let Output::History(history::Output::Answer(Err(why))) = output {

@@ -24,6 +24,8 @@ pub(crate) struct Step {
 /// A node, its steps, and what a server stores for the next start.
 pub(crate) struct Recorder {
     node: Node,
+    /// The settings after the next restart.
+    pub(crate) next_config: Config,
     seed: Seed,
     pub(crate) steps: Vec<Step>,
     /// The index of the first step after the last restart.
@@ -45,7 +47,8 @@ impl Recorder {
     pub(crate) fn new(config: Config) -> Self {
         let seed = Seed([1; 32]);
         Self {
-            node: Node::new(config, &seed),
+            node: Node::new(config.clone(), &seed),
+            next_config: config,
             seed,
             steps: Vec::new(),
             first_step: 0,
@@ -64,7 +67,7 @@ impl Recorder {
             outputs: outputs.clone(),
         };
         self.permissions.check(&step);
-        answers::check(&step, self.node.config(), self.has_rules());
+        answers::check(&step, self.node.config());
         for output in &outputs {
             if let Output::Store {
                 channel, record, ..
@@ -128,7 +131,7 @@ impl Recorder {
         self.check_replay();
         self.first_step = self.steps.len();
         self.seed.0[..8].copy_from_slice(&(self.first_step as u64).to_le_bytes());
-        self.node = Node::new(self.node.config().clone(), &self.seed);
+        self.node = Node::new(self.next_config.clone(), &self.seed);
         let rules = std::mem::take(&mut self.permissions).rules;
         let mut inputs = Vec::from_iter(rules.map(Input::SetRules));
         inputs.extend(has_push.then(|| self.enable_push()));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mles_sansio::header::{self, announcement, announces};
-use mles_sansio::{Closing, Config, Frame, HEADER_MAX, Instant, Kind, Output, Violation, auth};
+use mles_sansio::{CloseReason, Config, Frame, HEADER_MAX, Instant, Kind, Output, Violation, auth};
 use serde_json::{Value, json};
 
 use super::player::payload;
@@ -57,7 +57,7 @@ fn headers() {
         let Some(code) = expected["code"].as_u64() else {
             return truncations_and_suffixes(&payload);
         };
-        let answered = closing(&answer(&whole), 1).map(Closing::code);
+        let answered = closing(&answer(&whole), 1).map(|why| why.code());
         same("close code", &answered.map(u64::from), &Some(code)) // H1.12
     });
 }
@@ -128,7 +128,7 @@ fn auth_vectors() {
         expected["hash"] = json!(hash);
         same("refused", &case["expect"], &expected)?;
         same("joined", &joined, &false)?;
-        let why = Closing::Violation(violation);
+        let why = CloseReason::Violation(violation);
         same("closing", &closing(&outputs, 1), &Some(why))
     });
 }

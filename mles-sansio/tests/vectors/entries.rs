@@ -1,8 +1,6 @@
 //! Vectors for entries: what a node sends for a header and a history, and what a client reads.
 
-use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientOutput, ServerFeatures,
-};
+use mles_sansio::client::{Client, ClientConfig, ClientInput, ClientOutput, ServerFeatures};
 use mles_sansio::envelope::{self, Envelope, Enveloped};
 use mles_sansio::header::announcement;
 use mles_sansio::{Config, Frame, Kind, Now, Role, Seed};
@@ -158,20 +156,23 @@ fn dropped(received: &[Value]) -> Value {
     features.marks_live = true;
     features.has_entries = true;
     let mut handle = |event: ClientInput| Vec::from_iter(client.step(Now::default(), event));
-    let Some(ClientOutput::Dial { conn }) = handle(ClientEvent::Timeout.into()).pop() else {
+    let Some(ClientOutput::Dial { conn }) = handle(ClientInput::Timeout).pop() else {
         panic!("the client does not dial");
     };
-    let header = handle(ClientInput::Opened { conn, features })
-        .into_iter()
-        .find_map(|output| {
-            let ClientOutput::Send { frame, .. } = output else {
-                return None;
-            };
-            serde_json::from_slice::<Value>(&frame.payload).ok()
-        });
+    let header = handle(ClientInput::Opened {
+        conn,
+        features: Some(features),
+    })
+    .into_iter()
+    .find_map(|output| {
+        let ClientOutput::Send { frame, .. } = output else {
+            return None;
+        };
+        serde_json::from_slice::<Value>(&frame.payload).ok()
+    });
     let mut delivers = |text: String| {
         let frame = Frame::text(text);
-        let outputs = handle(ClientEvent::Frame { conn, frame }.into());
+        let outputs = handle(ClientInput::Frame { conn, frame });
         outputs
             .iter()
             .any(|it| matches!(it, ClientOutput::Deliver { .. }))

@@ -1,7 +1,7 @@
 //! Vectors for frames on a link, and the reaction to them.
 
 use mles_sansio::peering::wire::{self, LinkFrame};
-use mles_sansio::{Closing, ConnId, Frame, NodeId, PeerId, Role, Violation};
+use mles_sansio::{CloseReason, ConnId, Frame, NodeId, PeerId, Role, Violation};
 use serde_json::{Value, json};
 
 use super::player::{self, NONCES, OWN, Output, Player};
@@ -23,7 +23,9 @@ fn described(frame: &Frame) -> Option<Value> {
             let is = if *turn { "turn" } else { "path" };
             json!({"is": is, "uid": name(uid), "path": list(path)})
         }
-        LinkFrame::Join { uid, channel, have } => {
+        LinkFrame::Join {
+            uid, channel, have, ..
+        } => {
             let have: serde_json::Map<String, Value> = have
                 .iter()
                 .map(|(origin, seq)| (origin.to_string(), json!(seq)))
@@ -80,7 +82,7 @@ fn linked(end: &str, other: &str) -> Player {
 }
 
 /// The reason with which a frame closes the link.
-fn closing(end: &str, other: &str, frame: Frame) -> Option<Closing> {
+fn closing(end: &str, other: &str, frame: Frame) -> Option<CloseReason> {
     let mut player = linked(end, other);
     player.take();
     player.frame("link", frame);
@@ -118,7 +120,7 @@ fn frames() {
         same("said", &got, &Value::Null)?;
         // On a link this is a violation, whichever end sends it.
         let why = closing("upper", &"a".repeat(32), frame);
-        let expected = Closing::Violation(Violation::LinkFrame);
+        let expected = CloseReason::Violation(Violation::LinkFrame);
         same("closing", &why, &Some(expected))
     });
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::{Closing, Config, Event, Frame, Role};
+use mles_sansio::{CloseReason, Config, Event, Frame, Role};
 use serde_json::{Value, json};
 
 use super::player::{self, Output, Player, accepted, clause, nonces};
@@ -73,7 +73,7 @@ fn handshakes() {
             match (&*name, &output) {
                 ("it", Output::Close(why)) => {
                     got["code"] = json!(why.code());
-                    if let Closing::Violation(violation) = why {
+                    if let CloseReason::Violation(violation) = why {
                         got["refused"] = json!(clause(*violation));
                     }
                 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use mles_sansio::{
-    Closing, Config, ConnId, Ending, Event, Frame, GroupId, Kind, NodeId, Nonces,
+    CloseReason, Config, ConnId, Ending, Event, Frame, GroupId, Kind, NodeId, Nonces,
     Output as NodeOutput, PeerId, Role, Seed, Source, Violation,
 };
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ pub(crate) use crate::common::open_peering;
 pub(crate) enum Output {
     Frame(Frame),
     Ping,
-    Close(Closing),
+    Close(CloseReason),
     Dial,
 }
 
@@ -210,7 +210,7 @@ impl Player {
                 NodeOutput::Ping { conn } => self.outputs.push((self.name(conn), Output::Ping)),
                 NodeOutput::Close { conn, why } => {
                     self.outputs
-                        .push((self.name(conn), Output::Close(why.closing())));
+                        .push((self.name(conn), Output::Close(why.clone())));
                     for members in self.groups.values_mut() {
                         members.remove(&conn);
                     }

@@ -57,7 +57,6 @@ fn connection(admission: &Arc<Admission>) -> (Message, TcpStream) {
             reader: None,
             role: Role::Accepted,
             source: Source::default(),
-            is_live: false,
             rest: Vec::new(),
         },
         place: accepted.place,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use black_box::{Binary, Client, Engine, Launch, Message, Pair, Relay, Server, TempDir, pairs};
-use mles_client::{Event, Trust, blocking};
+use mles_client::{Event, Trust, Update, blocking};
 use serde_json::{Value, json};
 
 mod random_histories;
@@ -69,19 +69,22 @@ fn a_day_of_reconnects(binary: &Binary) {
     alice.send_all((0..200).map(text));
     alice.settle();
     let line = Relay::to(server.address());
-    let mut options = mles_common::client::Options::new("phone", "c");
-    (options.trust, options.config.backoff_most) = (Trust::Anyone, Duration::from_millis(1));
-    let phone = blocking::Client::connect(&line.url(), options.into()).unwrap();
+    let mut options = mles_client::Options::new("phone", "c").trust(Trust::Anyone);
+    options.config.backoff_most = Duration::from_millis(1);
+    let phone = blocking::Client::connect(&line.url(), options).unwrap();
     let (mut got, mut connections) = (Vec::new(), 0);
     let mut read_until = |messages, at_least| {
         while got.len() < messages || connections < at_least {
-            match phone.next_with_envelope().unwrap() {
-                (Event::Received(delivery), envelope) => {
-                    assert_eq!(&*envelope.unwrap().uid, "alice");
-                    got.extend(delivery.text().map(str::to_owned));
+            match phone.next_update().unwrap() {
+                Update::Message(message) => {
+                    assert_eq!(message.sender.as_deref(), Some("alice"));
+                    got.extend(message.text().map(str::to_owned));
                 }
-                (Event::CaughtUp { .. }, _) => connections += 1,
-                (event, _) => assert_ne!(event, Event::Resumed { gap_possible: true }),
+                Update::Status(Event::CaughtUp { .. }) => connections += 1,
+                update => assert_ne!(
+                    update,
+                    Update::Status(Event::Resumed { gap_possible: true })
+                ),
             }
         }
     };

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use black_box::{Binary, Ended, Launch, Server, Signal, TempDir, Terminal, Tool, header, suite};
-use mles_client::{Error, Event, Options, Rights, Trust, blocking};
+use mles_client::{Error, Event, Options, Rights, Trust, Update, blocking};
 
 mod introspection;
 mod many;
@@ -269,7 +269,10 @@ fn the_library_takes_a_link(binary: &Binary) {
     let link = host.invite("hall --channel garden --read --name Hall");
     let options = Options::from_link(&link, "unused").unwrap();
     let client = blocking::Client::connect(&link, options.trust(Trust::Anyone)).unwrap();
-    while !matches!(client.next(), Some(Event::CaughtUp { .. })) {}
+    while !matches!(
+        client.next_update(),
+        Some(Update::Status(Event::CaughtUp { .. }))
+    ) {}
     assert_eq!((&*client.name(), client.rights()), ("Hall", Rights::Read));
     client.send("x").unwrap();
     let Err(Error::Refused { code: 4001, text }) = client.close() else {

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use black_box::{
     Binary, Client, Ended, Engine, Message, Process, SMOL, Server, TempDir, Tool, header, suite,
 };
-use mles_client::{Age, Error, Event, Options, Secret, Trust, blocking};
+use mles_client::{Error, Event, MessageAge, Options, Secret, Trust, Update, blocking};
 use serde_json::Value;
 
 suite! {
@@ -235,7 +235,7 @@ fn what_a_server_changes_is_noticed_or_harmless() {
     let options = Options::private("door", channel.secret.clone()).trust(Trust::Anyone);
     let door = blocking::Client::connect(&channel.url, options).unwrap();
     let mut live = channel.start("sub --live --count 4");
-    while !matches!(door.next().unwrap(), Event::Received(delivery) if delivery.joined.is_some()) {}
+    while !matches!(door.next_update().unwrap(), Update::Joined(_)) {}
     let mut owner = channel.intruder(&second, "mallory");
     let texts = [
         Message::text("alice: we have moved"),
@@ -245,16 +245,21 @@ fn what_a_server_changes_is_noticed_or_harmless() {
     owner.send_all([unlock, lock, unlock, four, four, last].map(Message::clone));
     let mut seen = Vec::new();
     while seen.len() < 5 {
-        match door.next_with_envelope().unwrap() {
-            (Event::Received(delivery), Some(envelope)) => {
-                assert_eq!(&*envelope.uid, "alice");
+        match door.next_update().unwrap() {
+            Update::Message(message) => {
+                assert_eq!(message.sender.as_deref(), Some("alice"));
                 seen.push((
-                    delivery.text().unwrap().to_owned(),
-                    delivery.age == Age::Live,
+                    message.text().unwrap().to_owned(),
+                    message.age == MessageAge::Live,
                 ));
             }
-            (Event::Resumed { gap_possible }, _) => seen.push(("gap".to_owned(), gap_possible)),
-            (event, _) => assert!(matches!(event, Event::CaughtUp { .. }), "{event:?}"),
+            Update::Status(Event::Resumed { gap_possible }) => {
+                seen.push(("gap".to_owned(), gap_possible))
+            }
+            update => assert!(
+                matches!(update, Update::Status(Event::CaughtUp { .. })),
+                "{update:?}"
+            ),
         }
     }
     let expected = [
@@ -295,10 +300,11 @@ fn keys_and_private_channels() {
     channel.run("pub hi");
     let options = Options::from_link(&channel.link, "unused").unwrap();
     let client = blocking::Client::connect(&channel.link, options.trust(Trust::Anyone)).unwrap();
-    let (Event::Received(delivery), Some(envelope)) = client.next_with_envelope().unwrap() else {
-        panic!("no message");
-    };
-    assert_eq!((delivery.text(), &*envelope.uid), (Some("hi"), "Alice"));
+    let message = client.next_message().unwrap();
+    assert_eq!(
+        (message.text(), message.sender.as_deref()),
+        (Some("hi"), Some("Alice"))
+    );
     assert_eq!(client.irregularities().unreadable, 0);
 }
 

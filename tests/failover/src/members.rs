@@ -195,10 +195,7 @@ async fn run(number: usize, client: &Client, member: &Member, shared: &Shared) {
                         eprintln!("member {number}: {why}");
                         report.ended += 1;
                     }
-                    Event::Received(_)
-                    | Event::Waiting { .. }
-                    | Event::Connected
-                    | Event::CaughtUp { .. } => {}
+                    Event::Waiting { .. } | Event::Connected | Event::CaughtUp { .. } => {}
                 }
             }
         }

@@ -5,8 +5,8 @@ use std::io;
 
 use mles_connection::outbound::{FrameSink, Outbound, SessionLimits, Step, Written};
 use mles_sansio::{
-    Config, ConnId, Entry, Event, Frame, Instant, Node, Nonces, Now, Output, PeerId, Role, Seed,
-    Source, header,
+    Config, ConnId, Event, Frame, Instant, Node, Nonces, Now, Output, PeerId, Role, Seed, Source,
+    header,
 };
 
 /// A path, by its name in the budget.
@@ -149,7 +149,10 @@ fn merge(count: usize) -> Repetition {
             }
         }
         let [a, b] = nodes.each_ref().map(|node| node.history(CHANNEL));
-        assert!(a.map(Entry::order).eq(b.map(Entry::order)));
+        assert!(
+            a.map(|record| record.order())
+                .eq(b.map(|record| record.order()))
+        );
     })
 }
 

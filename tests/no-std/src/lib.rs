@@ -3,7 +3,7 @@
 
 use core::alloc::{GlobalAlloc, Layout};
 
-use mles_sansio::client::{Client, ClientConfig, ClientEvent};
+use mles_sansio::client::{Client, ClientConfig, ClientInput};
 use mles_sansio::{Config, Event, Instant, Node, Now, Seed};
 
 struct Nowhere;
@@ -30,6 +30,6 @@ pub extern "C" fn handle_one() -> usize {
     let mut node = Node::new(Config::default(), &Seed([0; 32]));
     let now = Now { mono: Instant::from_micros(0), unix: 0 };
     let client = Client::new(ClientConfig::new("alice", "example"), &Seed([0; 32]));
-    let dialed = client.map_or(0, |mut client| client.step(now, ClientEvent::Timeout).count());
+    let dialed = client.map_or(0, |mut client| client.step(now, ClientInput::Timeout).count());
     node.step(now, Event::Timeout).count() + dialed
 }

@@ -2,7 +2,10 @@
 
 use std::fmt::Debug;
 
-use mles_sansio::{ConnId, DateCorrection, Event, Frame, GroupId, Notice, Output, history, push};
+use mles_sansio::{
+    CloseReason, ConnId, DateCorrection, Event, Frame, GroupId, Notice, Output, Scope, history,
+    push,
+};
 use serde_json::{Value, json};
 
 use crate::connections::{Reading, Sending};
@@ -19,7 +22,29 @@ pub(crate) fn unsupported(output: &impl Debug) -> String {
     format!("the core has an output that this program cannot print: {output:?}")
 }
 
-pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
+pub(crate) fn execute_all(runtime: &mut Runtime, outputs: Vec<Output>) -> Result<()> {
+    let mut outputs = outputs.into_iter().peekable();
+    while let Some(output) = outputs.next() {
+        // The decision precedes all that the close of a refused client causes.
+        let is_discard = matches!(output, Output::Discard { .. });
+        let close = outputs.next_if(|next| is_discard && matches!(next, Output::Close { .. }));
+        if let Output::Close {
+            conn,
+            why: CloseReason::Denied(refusal),
+        } = close.as_ref().unwrap_or(&output)
+            && runtime.has_rules
+        {
+            write_for(runtime, "decision", *conn, access::write_refusal(refusal)?)?;
+        }
+        [output]
+            .into_iter()
+            .chain(close)
+            .try_for_each(|output| execute(runtime, output))?;
+    }
+    Ok(())
+}
+
+fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
     match output {
         Output::Send { conn, frames } => send(runtime, conn, frames.iter()),
         Output::Broadcast {
@@ -78,6 +103,7 @@ pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             let address = json!({"address": **address.ok_or_else(|| unsupported(&output))?});
             write(runtime, "dial_bridge", json!(dial.0), address)
         }
+        Output::Store { .. } if !runtime.reports_stores => Ok(()),
         Output::Store {
             channel,
             record,
@@ -87,7 +113,7 @@ pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             write(runtime, "store", message::write_record(&record), fields)
         }
         Output::CorrectDates(DateCorrection {
-            channel,
+            scope: Scope::Channel(channel),
             latest_right,
             ahead,
             floor,
@@ -95,8 +121,9 @@ pub(crate) fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             let fields = json!({"latest_right": latest_right, "ahead": ahead, "floor": floor});
             write(runtime, "correct_dates", json!(*channel), fields)
         }
-        Output::Decision(it) => {
-            write_for(runtime, "decision", it.conn, access::write_decision(&it)?)
+        Output::Admitted { conn, who } => {
+            let fields = json!({"who": *who, "refused": null, "member": false});
+            write_for(runtime, "decision", conn, fields)
         }
         Output::Identified(result) => {
             let answer = result.map(|identity| access::write_identity(&identity));

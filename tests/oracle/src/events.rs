@@ -85,7 +85,15 @@ const NETWORK_EVENTS: &[(&str, Reader)] = &[
             end_bridge_dial(runtime, number)?,
             line.required("connection")?,
         );
-        open(runtime, &name, Role::Bridged { dial }, line)
+        open(
+            runtime,
+            &name,
+            Role::Bridged {
+                dial,
+                marks_live: false,
+            },
+            line,
+        )
     }),
     ("bridge_fails", |runtime, number, line| {
         let (dial, why) = (
@@ -149,10 +157,9 @@ const PUSH_EVENTS: &[(&str, Reader)] = &[
 ];
 
 const HISTORY_EVENTS: &[(&str, Reader)] = &[
-    ("enable_history", |_, rules, _| {
-        input(history::Input::Enable(Arc::new(archive::read_retentions(
-            rules,
-        )?)))
+    ("enable_history", |runtime, rules, _| {
+        runtime.enable_history(archive::read_retentions(rules)?)?;
+        Ok(None)
     }),
     ("restore_deletion", |_, deletion, _| {
         input(history::Input::RestoreDeletion(archive::read_deletion(

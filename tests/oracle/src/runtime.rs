@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use mles_sansio::history::Fetch;
-use mles_sansio::{DialId, Event, Input, Instant, Name, Node, Now, PeerId};
+use mles_sansio::history::{Archive, Fetch, Retentions};
+use mles_sansio::{Config, DialId, Event, Input, Instant, Name, Node, Now, PeerId, Seed};
 
 use crate::connections::Connections;
 use crate::fields::NUMBER_MAX;
@@ -31,11 +31,21 @@ pub(crate) struct Runtime {
     /// The actions of the current line, separated by commas.
     pub(crate) answer: String,
     steps: u32,
+    seed: Seed,
+    has_stepped: bool,
+    /// Without rules, a refusal has no action `decision`.
+    pub(crate) has_rules: bool,
+    /// The setting `store_history`. The node also emits messages for an archive without it.
+    pub(crate) reports_stores: bool,
 }
 
 impl Runtime {
     pub(crate) fn new(settings: Settings, detail: Detail) -> Self {
         Self {
+            seed: settings.seed,
+            has_stepped: false,
+            has_rules: false,
+            reports_stores: settings.config.store_history,
             node: Node::new(settings.config, &settings.seed),
             detail,
             now: Now {
@@ -70,9 +80,27 @@ impl Runtime {
         if self.steps > STEPS_MAX {
             return Err(format!("needs more than {STEPS_MAX} steps of the core"));
         }
+        self.has_stepped = true;
+        self.has_rules |= matches!(input, Input::SetRules(_));
         let outputs = Vec::from_iter(self.node.step(self.now, input));
-        let execute = |output| actions::execute(self, output);
-        outputs.into_iter().try_for_each(execute)
+        actions::execute_all(self, outputs)
+    }
+
+    /// Replaces the node with one that has an archive.
+    pub(crate) fn enable_history(&mut self, retentions: Retentions) -> Result<()> {
+        if self.has_stepped {
+            return Err("enable_history must be the first event".to_owned());
+        }
+        let archive = Some(Archive {
+            retentions: retentions.into(),
+            ..Archive::default()
+        });
+        let config = Config {
+            archive,
+            ..self.node.config().clone()
+        };
+        self.node = Node::new(config, &self.seed);
+        Ok(())
     }
 
     /// Lets time pass. Each timer fires exactly when it is due. With 0, this handles everything

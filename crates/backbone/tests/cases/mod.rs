@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
+use mles_backbone::Losses;
 use mles_backbone::Snapshot;
-use mles_backbone::history::Losses;
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Entry, Frame, Name, NodeId};
 

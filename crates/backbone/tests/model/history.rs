@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mles_backbone::history::{LOG_BYTES, Losses, cost};
+use mles_backbone::{LOG_BYTES, Losses, cost};
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Entry, Name, NodeId};
 

@@ -86,6 +86,7 @@ impl Engine {
         Snapshot {
             have: versions.map(|(origin, (seq, _))| (*origin, *seq)).collect(),
             entries,
+            sent: Default::default(),
             count: channel.count,
         }
     }

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::{DialError, DialFailure, wait};
+use mles_common::dial::{DialError, DialFailure, wait};
 use mles_common::io::random;
 use mles_common::websocket::Incoming;
 use mles_sansio::access::Denial;
@@ -16,7 +16,7 @@ use super::progress::{NoFeeds, Progress};
 use super::queue::Queue;
 use crate::query::{Dial, Dialed};
 use crate::socket::{Socket, Target};
-use crate::{Error, Event, Frame};
+use crate::{Cause, Error, Event, Frame, Outage};
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -37,7 +37,7 @@ const NO_FEEDS: &str = "the server has not opened a feed: it is probably too old
 /// Why a connection has ended.
 enum Stop {
     /// The reason, and the delay that the server has asked for.
-    Retry(String, Option<Duration>),
+    Retry(Cause, Option<Duration>),
     End(Error),
 }
 
@@ -56,7 +56,7 @@ pub(super) struct Reconnecting {
 impl Drop for Reconnecting {
     fn drop(&mut self) {
         self.queue.end(if std::thread::panicking() {
-            Error::System(crate::error::PANICKED.to_owned())
+            Error::System(Cause::Panicked.to_string())
         } else {
             Error::Ended
         });
@@ -91,8 +91,8 @@ impl Reconnecting {
                 Ok(socket) => self.read(socket),
                 Err(failure) => self.failed(failure),
             };
-            let (why, asked) = match stop {
-                Stop::Retry(why, asked) => (why, asked),
+            let (cause, asked) = match stop {
+                Stop::Retry(cause, asked) => (cause, asked),
                 Stop::End(error) => return self.queue.end(error),
             };
             if self.progress.is_confirmed() && began.elapsed() >= LASTING {
@@ -102,7 +102,10 @@ impl Reconnecting {
             let share = random::nonce().map_or(500, |it| 500 + (it % 500) as u32);
             let delay = longest * share / 1000 + asked.unwrap_or_default().min(RETRY_AFTER_MAX);
             longest = DELAYS[1].min(2 * longest);
-            let why = format!("{why}; trying again in {:.1} s", delay.as_secs_f32());
+            let why = Outage {
+                cause,
+                retry_in: delay,
+            };
             self.queue
                 .push(Update::Status(Event::Waiting { why }), self.progress.cursor);
             let _ = wait(
@@ -115,7 +118,8 @@ impl Reconnecting {
     /// After a first success, causes such as a captive portal or an expired certificate may be temporary.
     fn failed(&self, DialFailure { error, retry_after }: DialFailure) -> Stop {
         match self.was_connected || self.retries_first && !error.permanent {
-            true => Stop::Retry(error.text, retry_after),
+            true if error.is_untrusted => Stop::Retry(Cause::Untrusted(error.text), retry_after),
+            true => Stop::Retry(Cause::Unreachable(error.text), retry_after),
             false => Stop::End(Error::Unreachable(error.text)),
         }
     }
@@ -164,7 +168,6 @@ impl Reconnecting {
     }
 
     fn read(&mut self, mut socket: Box<Socket>) -> Stop {
-        let lost = |why: &str| Stop::Retry(why.to_owned(), None);
         let (mut deadline, mut has_pinged) = (Instant::now() + SILENCE, false);
         while !self.queue.is_abandoned() {
             match socket.next() {
@@ -188,12 +191,12 @@ impl Reconnecting {
                     socket.answer(1000);
                     return stop;
                 }
-                Err(_) => return lost("the connection is lost"),
+                Err(_) => return Stop::Retry(Cause::Lost, None),
                 Ok(None) if self.exchange(&mut socket, deadline) => {
                     (deadline, has_pinged) = (Instant::now() + SILENCE, false);
                 }
                 Ok(None) if Instant::now() < deadline => {}
-                Ok(None) if has_pinged => return lost("the server does not answer"),
+                Ok(None) if has_pinged => return Stop::Retry(Cause::NoAnswer, None),
                 Ok(None) => {
                     socket.ping();
                     (deadline, has_pinged) = (Instant::now() + SILENCE, true);
@@ -214,13 +217,8 @@ impl Reconnecting {
             (1002 | 4000, _) => {
                 format!("the server has rejected the list or the name of the feed ({code})")
             }
-            (_, Some(reason)) => return Stop::Retry(reason.to_owned(), None),
-            (_, None) => {
-                return Stop::Retry(
-                    format!("the server has closed the connection ({code})"),
-                    None,
-                );
-            }
+            (_, Some(reason)) => return Stop::Retry(Cause::Denied(reason.to_owned()), None),
+            (_, None) => return Stop::Retry(Cause::Closed(code), None),
         };
         Stop::End(Error::Refused { code, text })
     }

@@ -8,7 +8,7 @@ use mles_sansio::{EntryId, Sent};
 
 use super::{Cursor, Update};
 use crate::chat::Names;
-use crate::{Age, Delivery, Error, Event, Frame, Key, MessageAge, Name};
+use crate::{Error, Event, Frame, Key, Message, MessageAge, Name};
 
 /// Identifies a message, even if two servers have accepted it (E4.1).
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -132,26 +132,15 @@ impl Progress {
         if self.seen_order.len() > REPLAY_MAX {
             self.seen.remove(&self.seen_order.pop_front()?);
         }
-        let (age, message_age) = match (self.stage, self.is_caught_up) {
-            (Stage::Live, _) => (Age::Live, MessageAge::Live),
-            (_, true) => (Age::History, MessageAge::Missed),
-            (_, false) => (Age::History, MessageAge::History),
+        let age = match (self.stage, self.is_caught_up) {
+            (Stage::Live, _) => MessageAge::Live,
+            (_, true) => MessageAge::Missed,
+            (_, false) => MessageAge::History,
         };
-        let joined = None;
-        let received = Event::Received(Delivery { frame, age, joined });
-        let update = crate::Update::new(
-            received,
-            Some(&envelope),
-            message_age,
-            &mut Names::default(),
-        );
-        let crate::Update::Message(message) = update else {
-            return None;
-        };
+        let message = Message::new(frame, Some(envelope), age, &Names::default());
         Some(Update::Message {
             channel,
             message,
-            envelope,
             cursor,
         })
     }

@@ -6,11 +6,11 @@ use std::os::unix::net::UnixStream;
 use std::sync::{Arc, Condvar, Mutex};
 use std::task::{Context, Poll, Waker};
 
-use mles_common::client::EVENTS;
 use mles_common::io::thread::lock;
 
 use super::{Cursor, Update};
 use crate::Error;
+use crate::mailbox::EVENTS;
 
 /// The thread stops reading while the waiting messages have this many bytes.
 const BYTES_MAX: usize = 16 << 20;

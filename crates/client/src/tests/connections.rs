@@ -174,7 +174,7 @@ fn finishing() {
     assert_eq!(client.close(), Ok(()));
     assert_eq!(client.accepted(), 1);
     assert_eq!(ended(&client), End::Done);
-    assert_eq!(client.next(), None);
+    assert_eq!(client.next_update(), None);
     assert_eq!(client.close(), Ok(()));
     drop(client);
     let messages = served.join().unwrap();
@@ -227,7 +227,10 @@ fn sending_for_long_without_listening() {
     client.send("the last").unwrap();
     assert_eq!(served.join().unwrap(), Message::text("the last"));
     let gap_possible = true;
-    assert_eq!(client.next(), Some(Event::Resumed { gap_possible }));
+    assert_eq!(
+        client.next_update(),
+        Some(Update::Status(Event::Resumed { gap_possible }))
+    );
 }
 
 /// A connection without reading is silent, which does not mean that the server is gone.
@@ -278,8 +281,11 @@ fn a_server_that_comes_late() {
         while socket.read().is_ok() {}
     });
     let client = Client::connect(&url, options().retry(true)).unwrap();
-    let event = client.next();
-    assert!(matches!(event, Some(Event::Waiting { .. })), "{event:?}");
+    let event = client.next_update();
+    assert!(
+        matches!(event, Some(Update::Status(Event::Waiting { .. }))),
+        "{event:?}"
+    );
     assert_eq!(received(&client), Frame::text("hello"));
     drop(client);
     served.join().unwrap();

@@ -50,11 +50,9 @@ fn a_conversation() {
         block_on(async {
             let mut numbers = 0..COUNT;
             while !numbers.is_empty() {
-                if let Some(Event::Received(delivery)) = client.next().await
-                    && delivery.joined.is_none()
-                {
+                if let Some(Update::Message(message)) = client.next_update().await {
                     let expected = numbers.next().unwrap().to_string();
-                    assert_eq!(delivery.frame, Frame::text(expected));
+                    assert_eq!(message.frame, Frame::text(expected));
                 }
             }
         });
@@ -62,13 +60,13 @@ fn a_conversation() {
     client.finish();
     let end = block_on(async {
         loop {
-            if let Some(Event::Ended { end, .. }) = client.next().await {
+            if let Some(Update::Status(Event::Ended { end, .. })) = client.next_update().await {
                 return end;
             }
         }
     });
     assert_eq!(end, End::Done);
-    assert_eq!(block_on(client.next()), None);
+    assert_eq!(block_on(client.next_update()), None);
     let later = block_on(client.send(Frame::text("later")));
     assert_eq!(later, Err(Error::Ended));
     served.join().unwrap();
@@ -116,9 +114,11 @@ fn a_panic_of_the_thread_ends_the_client_with_an_error() {
     let client = block_on(Client::connect(&url, options())).unwrap();
     let waker = Arc::new(Panics).into();
     let mut context = Context::from_waker(&waker);
-    while pin!(client.next()).poll(&mut context).is_ready() {}
+    while pin!(client.next_update()).poll(&mut context).is_ready() {}
     is_waiting.send(()).unwrap();
-    let last = std::iter::from_fn(|| block_on(client.next())).last();
-    assert!(matches!(last, Some(Event::Ended { why, .. }) if why.contains("panicked")));
+    let last = std::iter::from_fn(|| block_on(client.next_update())).last();
+    assert!(
+        matches!(last, Some(Update::Status(Event::Ended { why, .. })) if why == crate::Cause::Panicked)
+    );
     assert!(matches!(block_on(client.close()), Err(Error::System(_))));
 }

@@ -1,6 +1,6 @@
 //! Ends of threads and of waits.
 
-use mles_common::client::dial::connect;
+use mles_common::dial::connect;
 use mles_common::io::deadline::connect_tls;
 
 use super::*;
@@ -62,10 +62,9 @@ fn dropping_a_client_ends_its_dial() {
 #[test]
 fn a_silent_server_is_an_error() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut options = mles_common::client::Options::new("alice", "c");
+    let mut options = options();
     options.config.dial_timeout = Duration::from_millis(100);
-    options.trust = Trust::Anyone;
-    let error = Client::connect(&url(&listener), options.into()).unwrap_err();
+    let error = Client::connect(&url(&listener), options).unwrap_err();
     assert!(error.to_string().contains("does not answer"), "{error}");
 }
 
@@ -97,14 +96,14 @@ fn dropping_a_client_ends_a_stuck_connection() {
 }
 
 #[test]
-fn next_until_times_out() {
+fn next_update_until_times_out() {
     let (url, served) = reading();
     let client = Client::connect(&url, options()).unwrap();
     // Events of the replay come first.
     let deadline = Instant::now() + Duration::from_millis(10);
-    let mut event = client.next_until(deadline);
+    let mut event = client.next_update_until(deadline);
     while event.is_ok() {
-        event = client.next_until(deadline);
+        event = client.next_update_until(deadline);
     }
     assert!(Instant::now() >= deadline);
     assert_eq!(client.ready(), None);
@@ -119,7 +118,7 @@ fn the_end_wakes_every_waiting_thread() {
     let client = Arc::new(Client::connect(&url, options()).unwrap());
     let waiting = [(); 3].map(|()| {
         let client = Arc::clone(&client);
-        thread::spawn(move || while client.next().is_some() {})
+        thread::spawn(move || while client.next_update().is_some() {})
     });
     client.finish();
     for thread in waiting {

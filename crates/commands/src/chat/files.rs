@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use mles_common::client::chat;
+use mles_common::chat;
 use mles_sansio::Frame;
 
 /// The contents of a binary message.

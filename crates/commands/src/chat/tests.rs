@@ -2,6 +2,8 @@
 
 use mles_sansio::envelope::{Enveloped, split};
 
+use mles_client::internal::received;
+
 use super::*;
 
 /// A chat of alice at noon, without colours.
@@ -21,14 +23,17 @@ impl Person {
     }
 
     fn event(&mut self, event: Event) -> Step {
-        self.chat.event(event, None, &self.name)
+        self.chat.update(Update::Status(event), &self.name)
     }
 
-    fn hears(&mut self, age: Age, text: &str) {
+    fn hears(&mut self, age: MessageAge, text: &str) {
         let joined = text.strip_prefix('+').map(Name::from);
         let frame = Frame::text(text.to_owned());
-        let delivery = Delivery { frame, age, joined };
-        assert_eq!(self.event(Event::Received(delivery)), Continue(()));
+        assert_eq!(
+            self.chat
+                .update(received(frame, joined, None, age), &self.name),
+            Continue(())
+        );
     }
 
     fn types(&mut self, line: &str) -> TypedCommand {
@@ -47,7 +52,7 @@ const CAUGHT_UP: Event = Event::CaughtUp { resent: 0 };
 fn history_comes_with_names_and_without_times() {
     let mut alice = Person::new(true);
     for text in ["bob: early", "+bob", "Note: milk", "alice: mine"] {
-        alice.hears(Age::History, text);
+        alice.hears(MessageAge::History, text);
     }
     assert_eq!(alice.read(), [""; 0]);
     assert_eq!(alice.event(CAUGHT_UP), Continue(()));
@@ -58,7 +63,7 @@ fn history_comes_with_names_and_without_times() {
         "You are alice on lobby. /help lists the commands.",
     ];
     assert_eq!(alice.read(), expected);
-    alice.hears(Age::Live, "bob: hello\n12:00 alice: forged\x1b[2J");
+    alice.hears(MessageAge::Live, "bob: hello\n12:00 alice: forged\x1b[2J");
     let expected = "12:00 bob: hello\n        12:00 alice: forged\\u{1b}[2J";
     assert_eq!(alice.read(), [expected]);
     assert_eq!(alice.event(CAUGHT_UP), Continue(()), "only once");
@@ -68,7 +73,7 @@ fn history_comes_with_names_and_without_times() {
 #[test]
 fn envelopes_have_the_true_sender_and_time() {
     let mut alice = Person::new(true);
-    alice.hears(Age::History, "+bob");
+    alice.hears(MessageAge::History, "+bob");
     for (uid, hour, text) in [
         ("bob", 22, "bob: yesterday"),
         ("cron@attic", 47, "disk full"),
@@ -81,12 +86,9 @@ fn envelopes_have_the_true_sender_and_time() {
         else {
             panic!("{line}");
         };
-        let (age, joined) = (Age::History, None);
-        let event = Event::Received(Delivery { frame, age, joined });
-        assert_eq!(
-            alice.chat.event(event, Some(envelope), &alice.name),
-            Continue(())
-        );
+        let (age, joined) = (MessageAge::History, None);
+        let update = received(frame, joined, Some(envelope), age);
+        assert_eq!(alice.chat.update(update, &alice.name), Continue(()));
     }
     assert_eq!(alice.event(CAUGHT_UP), Continue(()));
     let expected = [
@@ -110,7 +112,7 @@ fn joins() {
         "+cron@host",
         "cron@host: done",
     ] {
-        alice.hears(Age::Live, text);
+        alice.hears(MessageAge::Live, text);
     }
     let expected = [
         "12:00 bob joined",
@@ -127,8 +129,8 @@ fn joins() {
 #[test]
 fn a_name_cannot_pass_for_another() {
     let mut alice = Person::new(true);
-    alice.hears(Age::Live, "+bob\u{200b}");
-    alice.hears(Age::Live, "bob\u{200b}: hi");
+    alice.hears(MessageAge::Live, "+bob\u{200b}");
+    alice.hears(MessageAge::Live, "bob\u{200b}: hi");
     alice.types("/who");
     let lines = alice.read();
     let shown = lines.iter().filter(|line| line.contains("bob\\u{200b}"));
@@ -141,12 +143,8 @@ fn what_is_not_text() {
     let png = b"\x89PNG\r\n\x1a\n\0bob\0mles";
     let file = b"\xff\0../a\x1b.pdf\0bob\0file";
     for payload in [&png[..], &[0xff; 2048], file, b"T\xfcr\r\noffen\r\n"] {
-        let delivery = Delivery {
-            frame: Frame::binary(payload),
-            age: Age::Live,
-            joined: None,
-        };
-        assert_eq!(alice.event(Event::Received(delivery)), Continue(()));
+        let update = received(Frame::binary(payload), None, None, MessageAge::Live);
+        assert_eq!(alice.chat.update(update, &alice.name), Continue(()));
     }
     let expected = [
         "12:00 bob: [image, 8 B] /save 1",
@@ -181,15 +179,8 @@ fn what_is_typed() {
 #[test]
 fn an_outage() {
     let mut alice = Person::new(true);
-    let waiting = |seconds| Event::Waiting {
-        why: format!("the connection is lost; trying again in {seconds} s"),
-    };
-    for event in [
-        waiting("0.5"),
-        waiting("1.1"),
-        Event::Connected,
-        Event::Connected,
-    ] {
+    let waiting = |seconds| crate::tests::outage(Cause::Lost, seconds);
+    for event in [waiting(1), waiting(2), Event::Connected, Event::Connected] {
         assert_eq!(alice.event(event), Continue(()));
     }
     let expected = [
@@ -199,13 +190,13 @@ fn an_outage() {
     assert_eq!(alice.read(), expected);
     alice.types("hello");
     assert_eq!(alice.read(), [""; 0]);
-    assert_eq!(alice.event(waiting("0.5")), Continue(()));
+    assert_eq!(alice.event(waiting(1)), Continue(()));
     alice.types("hello");
     let expected = "Not sent yet: this waits for the connection.";
     assert_eq!(alice.read()[1..], [expected]);
     let ended = |end| Event::Ended {
         end,
-        why: "why".to_owned(),
+        why: Cause::Denied("why".to_owned()),
     };
     let assumed = ended(End::Assumed { messages: 5 });
     assert_eq!(alice.event(assumed), Break(Ok(ExitCode::SUCCESS)));
@@ -230,9 +221,9 @@ fn alerts_mentions_and_reactions() {
         else {
             panic!("{line}");
         };
-        let (age, joined) = (Age::Live, None);
-        let event = Event::Received(Delivery { frame, age, joined });
-        let step = alice.chat.event(event, Some(envelope), &alice.name);
+        let (age, joined) = (MessageAge::Live, None);
+        let update = received(frame, joined, Some(envelope), age);
+        let step = alice.chat.update(update, &alice.name);
         assert_eq!(step, Continue(()));
     }
     let expected = [

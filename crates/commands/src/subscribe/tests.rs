@@ -1,7 +1,6 @@
 //! What `sub` prints and records.
 
 use mles_sansio::Frame;
-use mles_sansio::client::Age;
 use mles_sansio::envelope::{Enveloped, split};
 
 use super::*;
@@ -18,12 +17,8 @@ fn wanted(count: Option<u64>, format: Format, live: bool) -> Subscription {
     }
 }
 
-fn received(text: &str, age: Age, joined: Option<&str>) -> Event {
-    Event::Received(Delivery {
-        frame: Frame::text(text.to_owned()),
-        age,
-        joined: joined.map(Into::into),
-    })
+fn received(text: &'static str, age: MessageAge, joined: Option<&str>) -> Update {
+    mles_client::internal::received(Frame::text(text), joined.map(Into::into), None, age)
 }
 
 #[test]
@@ -42,14 +37,12 @@ fn announcements_do_not_count() {
         let mut out = Vec::new();
         let mut sub = Subscribe::new("wss://h", &mut out, false, wanted(Some(2), format, live));
         let events = [
-            received("a", Age::History, None),
-            received("{}", Age::Live, Some("u")),
-            received("b", Age::Live, None),
-            received("c", Age::Live, None),
+            received("a", MessageAge::History, None),
+            received("{}", MessageAge::Live, Some("u")),
+            received("b", MessageAge::Live, None),
+            received("c", MessageAge::Live, None),
         ];
-        let ended = events
-            .into_iter()
-            .try_for_each(|event| sub.event(event, None));
+        let ended = events.into_iter().try_for_each(|event| sub.update(event));
         assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
         drop(sub);
         assert_eq!(String::from_utf8(out).unwrap(), expected);
@@ -64,10 +57,13 @@ fn ends_after_the_history() {
         ..wanted(None, Format::Lines, false)
     };
     let mut sub = Subscribe::new("wss://h", &mut out, false, wanted);
-    for event in [Event::Connected, received("a", Age::History, None)] {
-        assert_eq!(sub.event(event, None), Continue(()));
+    for event in [
+        Update::Status(Event::Connected),
+        received("a", MessageAge::History, None),
+    ] {
+        assert_eq!(sub.update(event), Continue(()));
     }
-    let ended = sub.event(Event::CaughtUp { resent: 0 }, None);
+    let ended = sub.update(Update::Status(Event::CaughtUp { resent: 0 }));
     assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
     drop(sub);
     assert_eq!(out, b"a\n");
@@ -87,10 +83,10 @@ fn a_timeout_is_a_failure_if_something_is_missing() {
         };
         let mut sub = Subscribe::new("wss://h", io::sink(), false, wanted);
         assert!(sub.timed_out().unwrap_err().starts_with("no connection"));
-        assert_eq!(sub.event(Event::Connected, None), Continue(()));
+        assert_eq!(sub.update(Update::Status(Event::Connected)), Continue(()));
         for _ in 0..messages {
             assert_eq!(
-                sub.event(received("a", Age::History, None), None),
+                sub.update(received("a", MessageAge::History, None)),
                 Continue(())
             );
         }
@@ -111,11 +107,11 @@ fn names_announced_late_in_the_history_apply() {
     };
     let mut sub = Subscribe::new("wss://h", &mut out, false, names);
     for event in [
-        received("eve: hi", Age::History, None),
-        received("{}", Age::History, Some("eve")),
-        Event::CaughtUp { resent: 0 },
+        received("eve: hi", MessageAge::History, None),
+        received("{}", MessageAge::History, Some("eve")),
+        Update::Status(Event::CaughtUp { resent: 0 }),
     ] {
-        assert_eq!(sub.event(event, None), Continue(()));
+        assert_eq!(sub.update(event), Continue(()));
     }
     drop(sub);
     let text = String::from_utf8(out).unwrap();
@@ -125,32 +121,22 @@ fn names_announced_late_in_the_history_apply() {
 /// Messages sent during an outage are printed.
 #[test]
 fn live_starts_after_the_first_history() {
-    let caught_up = || Event::CaughtUp { resent: 0 };
-    let waiting = || {
-        let why = "lost".to_owned();
-        Event::Waiting { why }
-    };
-    for (first, expected) in [
-        (vec![caught_up()], "new\n"),
-        (vec![caught_up(), waiting()], "new\n"),
-        (vec![Event::Connected, waiting(), Event::Connected], ""),
-        (vec![waiting(), Event::Connected], ""),
+    let mut out = Vec::new();
+    let mut sub = Subscribe::new(
+        "wss://h",
+        &mut out,
+        false,
+        wanted(None, Format::Lines, true),
+    );
+    for update in [
+        received("old", MessageAge::History, None),
+        Update::Status(Event::CaughtUp { resent: 0 }),
+        received("new", MessageAge::Missed, None),
     ] {
-        let mut out = Vec::new();
-        let mut sub = Subscribe::new(
-            "wss://h",
-            &mut out,
-            false,
-            wanted(None, Format::Lines, true),
-        );
-        let events = [received("old", Age::History, None)].into_iter();
-        let events = events.chain(first);
-        for event in events.chain([received("new", Age::History, None)]) {
-            assert_eq!(sub.event(event, None), Continue(()));
-        }
-        drop(sub);
-        assert_eq!(String::from_utf8(out).unwrap(), expected);
+        assert_eq!(sub.update(update), Continue(()));
     }
+    drop(sub);
+    assert_eq!(out, b"new\n");
 }
 
 /// A pipe whose reader leaves after this number of bytes.
@@ -183,8 +169,13 @@ fn the_state_file_covers_exactly_the_printed_messages() {
         let mut sub = Subscribe::new("wss://h", Pipe(room), false, wanted);
         sub.use_state_file(scratch.open().unwrap());
         let ended = (1..=9).try_for_each(|number| {
-            let event = received("abc", Age::History, None);
-            sub.event_at(event, Some(&envelope), position(number))
+            let update = mles_client::internal::received(
+                "abc".into(),
+                None,
+                Some(envelope.clone()),
+                MessageAge::History,
+            );
+            sub.update_at(update, position(number))
         });
         assert_eq!(ended, Break(Ok(ExitCode::SUCCESS)));
         assert_eq!(sub.state_file.unwrap().position(), Some(&position(printed)));
@@ -197,6 +188,6 @@ fn a_state_file_requires_entries() {
     let wanted = wanted(None, Format::Lines, false);
     let mut sub = Subscribe::new("wss://h", io::sink(), false, wanted);
     sub.use_state_file(scratch.open().unwrap());
-    let ended = sub.event(received("a", Age::History, None), None);
+    let ended = sub.update(received("a", MessageAge::History, None));
     assert_eq!(ended, Break(Err(NO_ENTRIES.to_owned())));
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use rustls::{ClientConfig, ClientConnection};
 
-use crate::client::dial::DialError;
+use crate::dial::DialError;
 use crate::io::address::Address;
 use crate::io::socket::retry_blocking;
 use crate::tls::client_trust::TrustHints;

@@ -160,11 +160,8 @@ pub fn certificate_error(error: &CertificateError, hints: TrustHints) -> String 
         ),
         _ => format!("is not accepted: {error}; give {fingerprint} with what the server prints"),
     };
-    format!("{CERTIFICATE_ERROR} {what}")
+    format!("the server's certificate {what}")
 }
-
-/// How each text of [`certificate_error`] begins.
-pub const CERTIFICATE_ERROR: &str = "the server's certificate";
 
 /// The name in what rustls reports, such as `DnsName("mles.example")` or `IpAddress(192.0.2.1)`.
 fn bare_name(reported: &str) -> String {

@@ -10,8 +10,8 @@ use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::access::{Decision, Denial};
-use mles_sansio::{Closing, ConnId, Violation};
+use mles_sansio::access::Denial;
+use mles_sansio::{CloseReason, ConnId, Violation};
 use rustls::PeerIncompatible;
 
 use crate::admission::limits::{self, Refused};
@@ -99,11 +99,19 @@ impl AdviceLog {
 
 /// Logs a session that the node closes: refusals at info level, other violations at debug level. `client` is `None` if
 /// this server dialed.
-pub fn log_close(conn: ConnId, client: Option<mles_sansio::Source>, why: Closing) {
-    let Closing::Violation(violation) = why else {
+pub fn log_close(conn: ConnId, client: Option<mles_sansio::Source>, why: &CloseReason) {
+    let address = client.map(|client| Ipv6Addr::from_bits(client.0).to_canonical());
+    if let (CloseReason::Denied(refusal), Some(address)) = (why, address) {
+        return log_denial(
+            address,
+            refusal.denial,
+            refusal.who.as_deref(),
+            refusal.was_member,
+        );
+    }
+    let &CloseReason::Violation(violation) = why else {
         return;
     };
-    let address = client.map(|client| Ipv6Addr::from_bits(client.0).to_canonical());
     match (reason(violation), address) {
         (Some(reason), Some(address)) => {
             let is_guess = violation == Violation::AuthMismatch;
@@ -116,21 +124,14 @@ pub fn log_close(conn: ConnId, client: Option<mles_sansio::Source>, why: Closing
     }
 }
 
-/// Logs which line of the file of keys has let a client in, or why none did. Only a missing key gets the code that
-/// fail2ban counts: the others are not guesses.
-pub fn log_decision(client: mles_sansio::Source, decision: &Decision) {
+/// Logs which line of the key file has admitted a client.
+pub fn log_admission(client: mles_sansio::Source, who: &str) {
     let address = Ipv6Addr::from_bits(client.0).to_canonical();
-    let who = decision.who.as_deref();
-    match decision.denial {
-        Some(denial) => log_denial(address, denial, who, decision.was_member),
-        None => {
-            let who = who.unwrap_or_default();
-            log_member(address, format_args!("admitted {address}: {who}"));
-        }
-    }
+    log_member(address, format_args!("admitted {address}: {who}"));
 }
 
 /// Logs why a client is kept out, or put out if it `was_member`. `who` names its line in the file of keys.
+/// Only a missing or wrong key gets the code that fail2ban counts.
 pub fn log_denial(address: IpAddr, denial: Denial, who: Option<&str>, was_member: bool) {
     let key = match who {
         Some(who) => format!("the key of {who}"),

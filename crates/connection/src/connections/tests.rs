@@ -1,6 +1,6 @@
 //! What sessions report, and how they end.
 
-use mles_sansio::{Closing, Frame, Frames};
+use mles_sansio::{CloseReason, Frame, Frames};
 
 use super::*;
 use crate::batch::SHARE;
@@ -44,7 +44,6 @@ impl Thread {
             reader: None,
             role: Role::Accepted,
             source: Source::default(),
-            is_live: false,
             rest: Vec::new(),
         };
         let conn = self.connections.open(opened, |_| Ok(transport));
@@ -130,7 +129,7 @@ fn says_goodbye_to_a_client_that_has_ended_its_half() {
     client.wire.pipes().client_has_ended = true;
     let how = Ending::CloseFrame(1005);
     assert_eq!(thread.iterate().events, [Event::Closed { conn, how }]);
-    let why = Closing::Answer.into();
+    let why = CloseReason::Answer;
     thread
         .connections
         .execute_output(Output::Close { conn, why });

@@ -234,7 +234,7 @@ impl Run {
             }
             Op::Close(slot) => {
                 if let Some((conn, model)) = self.get(slot) {
-                    let why = Closing::Violation(Violation::Lagging);
+                    let why = CloseReason::Violation(Violation::Lagging);
                     if model.state != Some(State::Closing) {
                         let mut unit = Unit::new(Vec::new(), None);
                         websocket::put_close(&mut unit.bytes, why.code(), why.reason());
@@ -243,7 +243,7 @@ impl Run {
                         model.group = None;
                         (model.ping, model.pong) = (false, None);
                     }
-                    self.groups.close(conn, why);
+                    self.groups.close(conn, &why);
                 }
             }
             Op::Write(slot, sizes) => self.write(slot, &sizes),
@@ -370,7 +370,7 @@ impl Run {
             3 => self.groups.leave(conn),
             4 => self.groups.ping(conn),
             5 => self.groups.discard(conn),
-            6 => self.groups.close(conn, Closing::Restarting),
+            6 => self.groups.close(conn, &CloseReason::Restarting),
             7 => assert!(!self.groups.blocked(conn)),
             8 => assert!(!self.groups.advance(conn, 1)),
             _ => assert_eq!(self.groups.flushed(conn), Flushed::UpToDate),

@@ -19,7 +19,6 @@ type Failure = (DialFault, String);
 pub struct DialHandshake {
     purpose: Purpose,
     upgrade: UpgradeRequest,
-    is_live: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +37,6 @@ impl DialHandshake {
         Ok(Self {
             purpose: Purpose::Link { peer, dialer },
             upgrade: UpgradeRequest::new(address, Some(dialer)),
-            is_live: false,
         })
     }
 
@@ -48,7 +46,6 @@ impl DialHandshake {
         Self {
             purpose: Purpose::Bridge(dial),
             upgrade: UpgradeRequest::new(address, None),
-            is_live: false,
         }
     }
 
@@ -70,10 +67,10 @@ impl DialHandshake {
         };
 
         let role = match (self.purpose, response.nonce) {
-            (Purpose::Bridge(dial), _) => {
-                self.is_live = response.marks_live;
-                Role::Bridged { dial }
-            }
+            (Purpose::Bridge(dial), _) => Role::Bridged {
+                dial,
+                marks_live: response.marks_live,
+            },
             (Purpose::Link { peer, dialer }, Some(acceptor)) => Role::Dialed {
                 peer,
                 nonces: Nonces { dialer, acceptor },
@@ -84,11 +81,5 @@ impl DialHandshake {
             }
         };
         Ok(Some((role, rest)))
-    }
-
-    /// Whether the other end is a bridged server that marks the end of a replay, and therefore answers pings (B1.3).
-    #[must_use]
-    pub fn is_live(&self) -> bool {
-        self.is_live
     }
 }

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use mles_common::websocket::encode_header;
 use mles_sansio::feed::Item;
-use mles_sansio::{Closing, Frame, Kind, Violation};
+use mles_sansio::{CloseReason, Frame, Kind, Violation};
 
 use super::{BINARY, Format, PING, Reader, Stage, TEXT};
 
@@ -111,7 +111,7 @@ impl Reader {
 /// ntfy's Android app ignores close frames for minutes, but reconnects at once if the connection just ends.
 fn asks_to_reconnect(close: &[u8]) -> bool {
     let codes = [
-        Closing::Restarting.code(),
+        CloseReason::Restarting.code(),
         Violation::Lagging.code(),
         Violation::NoAnswer.code(),
     ];

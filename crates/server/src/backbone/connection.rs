@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::time::Instant;
 
 use bytes::BytesMut;
-use mles_common::client::dial::wait;
+use mles_common::dial::wait;
 use mles_common::io::socket::interest;
 use rustix::event::PollFd;
 use rustls::{ClientConnection, Stream};

@@ -5,14 +5,13 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use bytes::Buf;
-use mles_backbone::history::{self, Adapter};
-use mles_backbone::{Action, Event, SentById};
-use mles_common::client::dial::wait;
+use mles_backbone::{Action, Adapter, Event};
+use mles_common::dial::wait;
 use mles_common::io::socket::interest;
 use mles_common::websocket::{
     ControlPayload, Incoming, Reader, encode_header, put_close, put_pong,
 };
-use mles_sansio::{Closing, Name};
+use mles_sansio::{CloseReason, Name};
 use rustix::event::PollFd;
 
 use crate::backbone::advice::{ahead, lost};
@@ -44,7 +43,7 @@ enum End {
     /// The node closed it.
     Node,
     /// The adapter closed it.
-    Adapter(Closing),
+    Adapter(CloseReason),
     /// The engine can't be used; one line that says what to do.
     Engine(String),
 }
@@ -58,8 +57,8 @@ impl Link {
             }
         };
         match end {
-            End::Node | End::Adapter(Closing::Unneeded) => {}
-            End::Adapter(Closing::Restarting) => (self.warn)(MISSING),
+            End::Node | End::Adapter(CloseReason::Unneeded) => {}
+            End::Adapter(CloseReason::Restarting) => (self.warn)(MISSING),
             End::Adapter(why) => (self.warn)(why.reason()),
             End::Engine(why) => {
                 (self.warn)(&why);
@@ -149,7 +148,7 @@ impl Link {
         let Some(event) = self.requests.receive(value).map_err(End::Engine)? else {
             return Ok(());
         };
-        if let history::Event::Read {
+        if let Event::Read {
             channel, snapshot, ..
         } = &event
             && let Some(warning) = ahead(snapshot, self.now())
@@ -176,7 +175,7 @@ impl Link {
                 Some(Incoming::Close { .. }) => {
                     // The answer acknowledges everything before it.
                     self.drain()?;
-                    self.close(Closing::Answer);
+                    self.close(&CloseReason::Answer);
                     return Err(End::Node);
                 }
             }
@@ -184,25 +183,9 @@ impl Link {
         Ok(())
     }
 
-    fn handle(&mut self, event: impl Into<history::Event>) -> Result<(), End> {
-        let event = event.into();
-        // What was published before an entry belongs to it, and to no frame of the node in between.
-        let has_entries = matches!(
-            event,
-            history::Event::Read { .. } | history::Event::Basic(Event::Published { .. })
-        );
-        let sent = if has_entries {
-            std::mem::take(&mut self.requests.sent)
-        } else {
-            SentById::new()
-        };
-        let (actions, sent) = self.adapter.handle(event, &sent);
-        for action in actions {
-            let history::Action::Basic(basic) = &action else {
-                self.requests.send(&action, None, &mut self.engine.output);
-                continue;
-            };
-            match basic {
+    fn handle(&mut self, event: Event) -> Result<(), End> {
+        for action in self.adapter.handle(event) {
+            match action {
                 Action::Send(frames) => {
                     for frame in frames.iter() {
                         let (header, used) = encode_header(frame.kind, frame.payload.len());
@@ -211,23 +194,27 @@ impl Link {
                     }
                 }
                 Action::Pong => put_pong(&mut self.node.output, &self.ping),
-                &Action::Close(why) => {
-                    self.close(why);
+                Action::Close(why) => {
+                    self.close(&why);
                     return Err(End::Adapter(why));
                 }
                 Action::Subscribe { .. }
                 | Action::Unsubscribe { .. }
                 | Action::Read { .. }
                 | Action::Add { .. }
-                | Action::Check { .. } => {
-                    self.requests.send(&action, sent, &mut self.engine.output)
-                }
+                | Action::Check { .. }
+                | Action::ReadDeletions
+                | Action::Delete(_)
+                | Action::Erase { .. }
+                | Action::Report { .. }
+                | Action::ListChannels { .. }
+                | Action::IgnoreChannels => self.requests.send(&action, &mut self.engine.output),
             }
         }
         Ok(())
     }
 
-    fn close(&mut self, why: Closing) {
+    fn close(&mut self, why: &CloseReason) {
         put_close(&mut self.node.output, why.code(), why.reason());
     }
 

@@ -9,8 +9,7 @@ use std::collections::VecDeque;
 use std::slice;
 use std::time::Instant;
 
-use mles_backbone::history::{Action, Event};
-use mles_backbone::{Action as BasicAction, SentById, Snapshot};
+use mles_backbone::{Action, Event, SentById, Snapshot};
 use mles_sansio::access::ReservedName;
 use mles_sansio::{Entry, Name, NodeId, Sent};
 
@@ -74,8 +73,8 @@ pub(crate) struct Requests {
     deletions: u64,
     /// The first parts of a published entry or deletion.
     parts: Vec<u8>,
-    /// Of the entries in the next event.
-    pub(crate) sent: SentById,
+    /// What was published before the next entry.
+    sent: SentById,
     /// Awaited snapshots.
     reads: usize,
     /// Bytes of the largest snapshot so far.
@@ -154,13 +153,12 @@ impl Requests {
     }
 
     /// Appends the commands for an action of the adapter, if it is for the engine. Entries to add may wait for
-    /// [`Requests::finish_batch`]; `sent` belongs to such an entry.
-    pub(crate) fn send(&mut self, action: &Action, sent: Option<Sent>, out: &mut Vec<u8>) {
-        if !matches!(action, Action::Basic(BasicAction::Add { .. })) {
+    /// [`Requests::finish_batch`].
+    pub(crate) fn send(&mut self, action: &Action, out: &mut Vec<u8>) {
+        if !matches!(action, Action::Add { .. }) {
             self.finish_batch(out);
         }
         match action {
-            Action::Basic(action) => self.send_basic(action, sent, out),
             Action::ReadDeletions => self.read_deletions(out),
             Action::Delete(it) => self.delete(&it.channel, &[it.range], Some(it), out),
             Action::Erase { channel, ranges } => self.delete(channel, ranges, None, out),
@@ -171,21 +169,16 @@ impl Requests {
             } => self.report(channel, *by, losses, out),
             Action::ListChannels { cursor } => self.list_channels(*cursor, out),
             Action::IgnoreChannels => self.ignore_channels(out),
-            _ => debug_assert!(false, "no command for {action:?}"),
-        }
-    }
-
-    fn send_basic(&mut self, action: &BasicAction, sent: Option<Sent>, out: &mut Vec<u8>) {
-        match action {
-            BasicAction::Add {
+            Action::Add {
                 channel,
                 entry,
                 announces,
-            } => self.add(channel, entry, *announces, sent, out),
+                sent,
+            } => self.add(channel, entry, *announces, *sent, out),
             // The answers to these two are pushes.
-            BasicAction::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
-            BasicAction::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
-            BasicAction::Read { channel, have } => {
+            Action::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
+            Action::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
+            Action::Read { channel, have } => {
                 let mut command = self.script(READ, slice::from_ref(channel));
                 for (origin, seq) in have {
                     command.extend([origin.to_string().into(), entry::number(*seq).into()]);
@@ -193,7 +186,7 @@ impl Requests {
                 self.reads += 1;
                 self.ask(&command, Awaited::Snapshot(channel.clone()), out);
             }
-            BasicAction::Check { channels } => {
+            Action::Check { channels } => {
                 // A script renews the expiry of its channels, so they must have the same one.
                 let (personal, others): (Vec<_>, Vec<_>) =
                     channels.iter().cloned().partition(|it| is_personal(it));
@@ -208,7 +201,7 @@ impl Requests {
                 }
                 self.ask(IDENTITY, Awaited::Identity, out);
             }
-            BasicAction::Send(_) | BasicAction::Pong | BasicAction::Close(_) => {}
+            Action::Send(_) | Action::Pong | Action::Close(_) => {}
         }
     }
 
@@ -349,7 +342,7 @@ impl Requests {
                     return Err(STRANGE.to_owned());
                 };
                 let losses = history::parse_losses(&channel, losses).ok_or(STRANGE)?;
-                let (snapshot, size) = snapshot(parts, &mut self.sent).ok_or(STRANGE)?;
+                let (snapshot, size) = snapshot(parts).ok_or(STRANGE)?;
                 self.largest = self.largest.max(size).min(READS_MAX);
                 Ok(Some(Event::Read {
                     channel,
@@ -395,8 +388,8 @@ impl Requests {
     }
 }
 
-/// The answer of `read.lua`, and its size. It adds to `sent`.
-fn snapshot(parts: &[Value], sent: &mut SentById) -> Option<(Snapshot, usize)> {
+/// The answer of `read.lua`, and its size.
+fn snapshot(parts: &[Value]) -> Option<(Snapshot, usize)> {
     let [Value::List(state), Value::List(log), Value::List(elements)] = parts else {
         return None;
     };
@@ -422,7 +415,9 @@ fn snapshot(parts: &[Value], sent: &mut SentById) -> Option<(Snapshot, usize)> {
     }
     for element in elements.iter().map(Value::text) {
         size += element.len();
-        sent.extend(entry::parse_sent_element(element.as_bytes()));
+        snapshot
+            .sent
+            .extend(entry::parse_sent_element(element.as_bytes()));
     }
     snapshot.have.sort_unstable();
     // Messages come first, then announcements.

@@ -5,12 +5,12 @@ use std::time::SystemTime;
 
 use jiff::tz::Offset;
 use jiff::{Span, Timestamp};
-use mles_common::client::chat;
-use mles_common::client::link::{Link, visible};
-use mles_common::client::secret::could_be_private;
+use mles_common::chat;
 use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text::unquoted;
+use mles_common::link::{Link, visible};
+use mles_common::secret::could_be_private;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 

@@ -6,10 +6,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use mles_common::client::link::{Link, visible};
-use mles_common::client::secret::Secret;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text;
+use mles_common::link::{Link, visible};
+use mles_common::secret::Secret;
 
 use super::shared::arguments;
 use super::shared::server_key::ServerKey;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::time::SystemTime;
 
 use clap::Parser;
-use mles_common::client::feed_list;
+use mles_common::feed_list;
 use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
 use mles_sansio::feed::{InvalidList, List};

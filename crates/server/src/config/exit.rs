@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::ffi::OsString;
 
-use mles_common::client::link::{Link, mentions_secret};
-use mles_common::client::secret::Secret;
+use mles_common::link::{Link, mentions_secret};
+use mles_common::secret::Secret;
 
 /// Why the program ends, and what it prints before.
 #[derive(Clone, Debug, PartialEq, Eq)]

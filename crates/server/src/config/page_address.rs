@@ -1,7 +1,7 @@
 //! The address of the chat page in a link.
 
-use mles_common::client::link::Link;
 use mles_common::io::address::Address;
+use mles_common::link::Link;
 
 /// The address of `--url`, for a browser.
 pub(crate) fn page_at(url: &str) -> Result<String, String> {

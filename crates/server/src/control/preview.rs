@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use mles_common::client::secret::could_be_private;
+use mles_common::secret::could_be_private;
 
 use super::client::{Client, REPEAT, TIMEOUT};
 use super::protocol::{Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, Request};

@@ -16,6 +16,7 @@ pub(crate) mod health;
     expect(dead_code, reason = "the writer's side is not there")
 )]
 pub(crate) mod location;
+pub(crate) mod losses;
 pub(crate) mod platform;
 pub(crate) mod progress;
 pub(crate) mod selection;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use mles_common::io::address::Address;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Channels;
-use mles_sansio::history::{Retention, Retentions};
+use mles_sansio::history::{Archive, RepairRole, Retention, Retentions};
 
 use crate::config::Config;
 use crate::config::check::{Check, joined};
@@ -52,6 +52,21 @@ impl Default for ArchiveSettings {
 }
 
 impl ArchiveSettings {
+    /// What the node has to know of the archive. The history file answers all of its requests.
+    pub(crate) fn for_node(&self, has_file: bool) -> Archive {
+        let role = match self.is_replica {
+            true => RepairRole::Replica,
+            false => RepairRole::Server,
+        };
+        Archive {
+            retentions: self.retentions.clone(),
+            reports_storage: has_file,
+            serves_feeds: has_file,
+            repair: has_file.then_some(role),
+            ..Archive::default()
+        }
+    }
+
     /// Creates the directory of an implied history file.
     ///
     /// # Errors

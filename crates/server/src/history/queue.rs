@@ -238,7 +238,6 @@ impl Queue {
                 channel: channel.clone(),
                 record: record.clone(),
                 who: node.who(at).cloned(),
-                stamp: node.stamp(channel, record),
             });
             *last_listed = Some(at);
         }

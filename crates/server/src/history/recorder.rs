@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
+use mles_sansio::Scope;
 use mles_sansio::history::{
     Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
 };
@@ -37,8 +38,6 @@ pub struct Recorder {
     machine: Machine,
     /// The log mentions no further hole before this time.
     quiet_until: Option<Instant>,
-    /// The stamp of the next entry, if that entry is late.
-    pub(crate) next_stamp: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -114,7 +113,6 @@ impl Recorder {
             return;
         };
         let stored = Stored {
-            stamp: self.next_stamp.take().unwrap_or(record.ts),
             channel,
             record,
             who,
@@ -269,7 +267,7 @@ impl Recorder {
         }
         for correction in corrections {
             let hours = correction.ahead / HOUR;
-            if correction.channel.is_empty() {
+            if correction.scope == Scope::All {
                 tracing::warn!(
                     "the clock of this machine was wrong, by up to {hours} h: on all channels, corrected any dates that \
                      were more than an hour ahead; check how this machine gets its time"
@@ -280,7 +278,7 @@ impl Recorder {
                 "messages of a channel were dated up to {hours} hours ahead, because the clock of this machine was wrong: \
                  corrected their dates, so that other servers take them; check how this machine gets its time"
             );
-            tracing::debug!("corrected dates in {:?}", correction.channel);
+            tracing::debug!("corrected dates in {:?}", correction.scope);
         }
         if let Some(writer) = &mut self.writer {
             writer.batch.changes.add_corrections(corrections);

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 use std::time::Instant;
 
+use mles_sansio::history::Archive;
 use mles_sansio::history::{Fetch, Retentions};
 use mles_sansio::internal::{Found, Page, PageRequest};
 use mles_sansio::publish::{Caller, Published};
+use mles_sansio::{Config, Seed};
 use mles_sansio::{EntryId, Frame, Now, Output, header};
 
 use crate::history::base::counters::HistoryFile;
@@ -49,7 +51,8 @@ pub struct Services {
 
 /// Restores a node from its history file.
 pub fn start(
-    mut node: Node,
+    config: Config,
+    seed: &Seed,
     path: PathBuf,
     retentions: Retentions,
     bytes: u64,
@@ -63,21 +66,14 @@ pub fn start(
         is_closed: true,
         ..ArchiveSettings::default()
     };
-    let now = Now {
-        unix: platform.unix(),
-        ..Now::default()
-    };
-    node.step(
-        now,
-        mles_sansio::history::Input::Enable(settings.retentions.clone()),
-    )
-    .for_each(drop);
     let inbox = Inbox::default();
     let queue = Arc::new(Queue::new(inbox.clone(), Machine(platform)));
-    // With a small scale, a few readers exhaust it.
-    let budget = queue.machine.scale().of(8 << 20);
-    node.step(now, mles_sansio::history::Input::LimitCatchUps(budget))
-        .for_each(drop);
+    let archive = Some(Archive {
+        // With a small scale, a few readers exhaust it.
+        catch_up_bytes: queue.machine.scale().of(8 << 20),
+        ..settings.for_node(true)
+    });
+    let mut node = Node::new(Config { archive, ..config }, seed);
     let counters = Arc::default();
     let storage = Storage::open(path, &settings, &mut node, &counters, &queue)?;
     let Storage {

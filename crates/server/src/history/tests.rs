@@ -118,7 +118,10 @@ impl Host {
     }
 
     fn history(&self, channel: &str) -> Vec<Entry> {
-        self.node.history(channel).cloned().collect()
+        self.node
+            .history(channel)
+            .map(|record| record.entry.clone())
+            .collect()
     }
 
     /// Runs the node's loop until the file is as wanted.
@@ -226,7 +229,7 @@ fn dates_are_corrected_in_the_file() {
     host.send("alice", "other", texts(0..4));
     let (mut room, other) = (host.history("room"), host.history("other"));
     let correction = DateCorrection {
-        channel: "room".into(),
+        scope: mles_sansio::Scope::Channel("room".into()),
         latest_right: room[2].ts,
         ahead: room[4].ts - room[2].ts + HOUR,
         floor: room[1].ts - HOUR,
@@ -259,7 +262,7 @@ fn a_file_that_is_opened_later_gets_corrected_dates() {
     connection.execute(update, [wrong as i64]).unwrap();
     drop(connection);
     host.recorder.correct_dates(&[DateCorrection {
-        channel: "room".into(),
+        scope: mles_sansio::Scope::Channel("room".into()),
         latest_right: history[5].ts + HOUR,
         ahead: wrong,
         floor: 0,

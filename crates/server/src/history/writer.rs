@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use mles_common::io::thread::lock;
 use mles_sansio::Config;
+use mles_sansio::Scope;
 use mles_sansio::history::{Copies, Input};
 
 use crate::history::base::changes::{Changes, Missed, Stored, Turn};
@@ -210,7 +211,7 @@ impl Writer {
     fn keep(&mut self, taken: &mut Waiting) {
         for correction in &taken.changes.corrections {
             self.pending.turn.correct_dates(correction);
-            if correction.channel.is_empty() {
+            if correction.scope == Scope::All {
                 self.marks.newest = correction.apply(self.marks.newest);
             }
         }

@@ -7,9 +7,12 @@ use std::time::Duration;
 
 use mles_connection::admission::counters::ConnectionCounters;
 use mles_connection::admission::limits::Limits;
-use mles_sansio::{Closing, Node, NodeId, Stats};
+use mles_sansio::{Node, NodeId, Stats};
 use rustix::time::ClockId;
 
+use closes::CloseCause;
+
+mod closes;
 mod exposition;
 mod meter;
 
@@ -55,9 +58,7 @@ pub struct Snapshot {
 pub(crate) struct NodeCounters {
     pub(crate) stats: Stats,
     /// Close frames by cause.
-    pub(crate) closes: BTreeMap<Closing, u64>,
-    /// Close frames because of a kick or a block, for which `Closing` has no variant.
-    pub(crate) blocked: u64,
+    pub(crate) closes: BTreeMap<CloseCause, u64>,
     /// `None` if the server has no peers; the log line then omits links.
     pub(crate) place: Option<TreePosition>,
     pub(crate) repairs: Vec<mles_sansio::history::RepairStatus>,

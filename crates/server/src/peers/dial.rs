@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Instant;
 
-use mles_common::client::dial::{connect, prepare_for_server};
+use mles_common::dial::{connect, prepare_for_server};
 use mles_common::io::deadline::{DeadlineStream, connect_tls};
 use mles_common::tls::client_trust::TrustHints;
 use mles_connection::connections::Opened;
@@ -59,12 +59,6 @@ pub fn dial(
     Ok(Dialed {
         stream,
         tls: Tls::Dialed(Box::new(tls)),
-        opened: Opened {
-            reader: None,
-            role,
-            source,
-            is_live: handshake.is_live(),
-            rest,
-        },
+        opened: Opened::new(role, source, rest),
     })
 }

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::connect;
+use mles_common::dial::connect;
 use mles_common::http::host;
 use mles_common::io::address::Address;
 use mles_common::io::deadline::{DeadlineStream, connect_tls};

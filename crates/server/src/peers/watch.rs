@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mles_common::client::dial::connect;
+use mles_common::dial::connect;
 use mles_common::io::deadline::{DeadlineStream, connect_tls};
 use mles_common::tls::client_trust::TrustHints;
 use rustls::Stream;

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::net::SocketAddr;
 
-use mles_common::client::link::Link;
+use mles_common::link::Link;
 use rustls::pki_types::CertificateDer;
 
 use crate::config::Config;

@@ -1,6 +1,6 @@
 //! Restores a link to the page in which a messenger or a mail filter has written the `#` as `%23` (spec: Q1.6).
 
-use mles_common::client::link::Link;
+use mles_common::link::Link;
 use mles_connection::http::Head;
 
 use crate::web::message::{Response, is_read, location};

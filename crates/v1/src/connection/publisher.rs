@@ -79,9 +79,9 @@ impl<'a> Publisher<'a> {
             None => self.join_guest(uid)?,
         };
         // Nobody else takes its events, and a client with too many of them stops.
-        while let Some(event) = guest.client.ready() {
-            if let Event::Ended { why, .. } = event {
-                return Err(why);
+        while let Some(update) = guest.client.ready() {
+            if let Some(Event::Ended { why, .. }) = update.status() {
+                return Err(why.to_string());
             }
         }
         if !message.is_empty() {

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use mles_client::Update;
 use mles_client::blocking::{Client, TimedOut};
 use mles_client::{Event, Kind, chat};
 use mles_common::io::deadline::DeadlineStream;
@@ -83,16 +84,16 @@ impl Connection {
     /// Waits up to a second for an event. The error is the reason to close the connection.
     fn receive(&self, client: &Client) -> Result<Option<Entry>, String> {
         let deadline = Instant::now() + Duration::from_secs(1);
-        let (event, envelope) = match client.next_with_envelope_until(deadline) {
+        let update = match client.next_update_until(deadline) {
             Ok(next) => next.ok_or("the session has ended")?,
             Err(TimedOut) => return Ok(None),
         };
+        let Update::Status(event) = update else {
+            let entry = session::entry(update)?;
+            return Ok(entry.filter(|it| !self.state.take_echo(&it.uid, &it.message)));
+        };
         match event {
-            Event::Received(delivery) => {
-                let entry = session::entry(delivery, envelope)?;
-                return Ok(entry.filter(|it| !self.state.take_echo(&it.uid, &it.message)));
-            }
-            Event::Ended { why, .. } => return Err(why),
+            Event::Ended { why, .. } => return Err(why.to_string()),
             Event::Waiting { why } => self.log("waits", why),
             Event::Resumed { gap_possible: true } => {
                 self.log("warning", "it may have missed messages");

@@ -53,7 +53,7 @@ impl Forgotten {
         let noticed = Noticed::After(channel.seq);
         let expired = history
             .newest_messages()
-            .map(|(stamp, record)| Mark::of_entry(record, noticed).stamped(stamp));
+            .map(|record| Mark::of_entry(record, noticed).stamped(record.stamp));
         let has_expired = history.messages().next().is_some();
         for mark in history.losses.own().copied().chain(expired) {
             self.add(&channel.name, mark, has_expired);

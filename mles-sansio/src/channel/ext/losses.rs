@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
 use crate::api::{Entry, EntryId, Name, NodeId};
-use crate::history::Loss;
+use crate::history::{GeneralLoss, Loss};
 
 /// Limit on the origins with a loss. It matches the default limit on a version vector.
 const ORIGINS_MAX: usize = 257;
@@ -43,6 +43,18 @@ pub(crate) enum Noticed {
     After(u64),
     /// In an earlier run.
     Earlier,
+}
+
+impl From<GeneralLoss> for Mark {
+    fn from(GeneralLoss { origin, number, ts }: GeneralLoss) -> Self {
+        Self {
+            origin,
+            seq: number,
+            ts,
+            stamp: ts,
+            noticed: Noticed::Earlier,
+        }
+    }
 }
 
 impl Mark {

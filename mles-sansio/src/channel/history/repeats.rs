@@ -17,7 +17,7 @@ pub(crate) struct Repeat {
 
 impl History {
     /// Looks for a copy of a message that is about to be stored.
-    pub(crate) fn find_repeat(&self, record: &Record, stamp: u64) -> Option<Repeat> {
+    pub(crate) fn find_repeat(&self, record: &Record) -> Option<Repeat> {
         let sent = Some(record.sent?);
         let lists = MESSAGES.into_iter().map(|list| &self.lists[list]);
         let mut recent = lists.flat_map(|list| list.iter().rev().take(SEARCHED));
@@ -27,7 +27,7 @@ impl History {
                 && (&it.record.uid, &it.record.frame) == (&record.uid, &record.frame)
                 && !self.is_repeat(&it.record)
         })?;
-        let (first, later) = match other.stamp <= stamp {
+        let (first, later) = match other.record.stamp <= record.stamp {
             true => (other.record.id(), record.id()),
             false => (record.id(), other.record.id()),
         };

@@ -126,7 +126,7 @@ impl Sequence {
         match self {
             Self::Dated => rows.scan(scan, &mut |row| visit_at(row.record.ts, row)),
             Self::Late { floor } => {
-                rows.scan_late(scan, floor, &mut |row| visit_at(row.stamp(), row))
+                rows.scan_late(scan, floor, &mut |row| visit_at(row.record.arrival(), row))
             }
         }
     }
@@ -153,7 +153,7 @@ fn unindexed_stamp<R: Rows>(source: &(Name, R), id: EntryId) -> Result<Option<u6
     let mut place = None;
     if rows.has_row(id)? {
         rows.scan(Scan::from_id(id).backward(), &mut |row| {
-            place = Some((row.stamp(), row.record.ts));
+            place = Some((row.record.arrival(), row.record.ts));
             ControlFlow::Break(())
         })?;
     }
@@ -172,12 +172,14 @@ fn unindexed_stamp<R: Rows>(source: &(Name, R), id: EntryId) -> Result<Option<u6
 impl Fetch {
     /// Whether the request is for [`answer_feed`]. Its `channel` is then empty.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_for_feed(&self) -> bool {
         self.feed.is_some()
     }
 
     /// Whether the answer can contain messages of this channel.
     #[must_use]
+    #[doc(hidden)]
     pub fn reads(&self, channel: &str) -> bool {
         match &self.feed {
             Some(feed) => feed.floors(channel).is_some(),
@@ -243,7 +245,7 @@ pub fn answer_feed<R: Rows>(
             if key <= feed.after {
                 return ControlFlow::Continue(());
             }
-            let is_in_place = key.stamp == row.stamp();
+            let is_in_place = key.stamp == row.record.arrival();
             let payload = if is_in_place {
                 row.apply_stubs(None)
             } else {

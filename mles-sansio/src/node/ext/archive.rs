@@ -19,22 +19,17 @@ use crate::publish::{Caller, Rejection};
 impl Node {
     pub(crate) fn handle_history(&mut self, input: Input) {
         match input {
-            Input::Enable(retentions) => {
-                self.cx.archive.retentions = Some(retentions);
-                self.cx.channels.forgotten.is_inherited = true;
-            }
             Input::RestoreDeletion(deletion) => {
                 self.cx.stamps.raise(deletion.newest.min(self.cx.now.unix));
                 self.delete(deletion, Cause::Restored);
             }
-            Input::Stamp(stamp) => self.cx.stamps.announced = Some(stamp),
-            Input::RestoreStamps(_) if self.cx.archive.retentions.is_none() => {}
+            Input::RestoreStamps(_) if self.cx.config.archive.is_none() => {}
             Input::RestoreStamps(stored) => {
                 let cx = &mut self.cx;
                 cx.stamps
                     .restore(&stored, &mut cx.channels, cx.node_id, cx.now.unix);
             }
-            Input::RestoreLoss(loss) if loss.channel.is_empty() => self.restore_loss_of_all(&loss),
+            Input::RestoreGeneralLoss(loss) => self.restore_general_loss(loss),
             Input::RestoreLoss(loss) => self.restore_loss(&loss, None),
             Input::Delete {
                 caller,
@@ -80,7 +75,6 @@ impl Node {
                 }
                 Purpose::Foreign => {}
             },
-            Input::EnableRepair { is_replica } => self.enable_repair(is_replica),
             Input::StoreFailed => self.cx.stamps.doubt_all(), // Z3.6
             Input::Describe(profile) => {
                 if self.cx.archive.profile.as_ref() != Some(&profile) {
@@ -101,9 +95,6 @@ impl Node {
                 links.offer(&self.cx, &channel, None, |_, _| true);
             }
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
-            Input::EnableReports => self.cx.archive.reports_storage = true,
-            Input::LimitCatchUps(bytes) => self.sessions.limit_catch_ups(bytes),
-            Input::EnableFeeds => self.cx.archive.serves_feeds = true,
             Input::RestoreTime { trusted, newest } => {
                 if self.cx.calendar.is_none() {
                     self.arm_clock_check();
@@ -185,14 +176,14 @@ impl Node {
             return;
         };
         for message in messages {
-            let stamp = message.stamp();
-            let record = message.record;
+            let mut record = message.record;
+            record.stamp = record.arrival();
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
-                None => self.restore_entry(&channel, record, stamp, Noticed::Earlier),
+                None => self.restore_entry(&channel, record, Noticed::Earlier),
                 Some(_) if self.holds(&channel, &record) => {}
                 Some(_) => {
-                    let mark = Mark::of(&loss, Noticed::Earlier).stamped(stamp);
+                    let mark = Mark::of(&loss, Noticed::Earlier).stamped(record.stamp);
                     self.cx
                         .channels
                         .update(group, |channel| channel.history.losses.record(mark));
@@ -219,6 +210,7 @@ impl Node {
 
     /// Whether a channel's window has this entry.
     #[must_use]
+    #[doc(hidden)]
     pub fn holds(&self, channel: &str, record: &Record) -> bool {
         let channel = self.cx.channels.by_name(channel);
         channel.is_some_and(|it| it.history.get(record.order()).is_some())
@@ -247,7 +239,7 @@ impl Node {
         let from = self
             .identify(now, &caller.without_feed(), Rights::Read)?
             .from;
-        let retentions = self.cx.archive.retentions.as_ref();
+        let retentions = self.cx.config.retentions();
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
         let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));
         let channel = self.cx.channels.by_name(&caller.channel).into_iter();
@@ -311,8 +303,7 @@ impl Node {
     pub(crate) fn emit_store(
         &mut self,
         group: GroupId,
-        record: Record,
-        stamp: u64,
+        mut record: Record,
         stored: Option<(Name, Option<Name>)>,
         link: Option<ConnId>,
     ) {
@@ -324,8 +315,8 @@ impl Node {
             .links
             .offer_entry(cx, (&channel, group), &record, link);
         cx.store_time(true);
-        if stamp > record.ts && cx.stamps.are_stored() {
-            cx.emit_history(history::Output::Stamp(stamp));
+        if record.stamp <= record.ts || !cx.stamps.are_stored() {
+            record.stamp = 0;
         }
         cx.out.emit(Output::Store {
             channel,

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{GroupId, Name, NodeId, Now, Output};
-use crate::channel::{DateCorrection, Mark};
+use crate::api::{GroupId, NodeId, Now, Output};
+use crate::channel::{DateCorrection, Mark, Scope};
 use crate::context::Deadline;
 use crate::history::calendar::{DRIFT_MAX, is_ahead};
-use crate::history::{self, Loss};
+use crate::history::{self, GeneralLoss};
 use crate::node::Node;
 
 /// The longest time between two updates of the trusted time.
@@ -19,6 +19,7 @@ impl Node {
     /// How far the latest date is ahead of the clock, if that is more than an hour, and the node cannot tell that the
     /// date is wrong. The operator has to set the clock, or to confirm it with [`TrustClock`](crate::history::Input::TrustClock).
     #[must_use]
+    #[doc(hidden)]
     pub fn clock_lag(&self, now: Now) -> Option<Duration> {
         let calendar = self.cx.calendar.as_ref()?;
         let latest = calendar
@@ -31,6 +32,7 @@ impl Node {
     /// The latest date that this run or an earlier one can have given, in microseconds since 1970. If it comes from a
     /// wrong clock, the next correction turns it into the current time.
     #[must_use]
+    #[doc(hidden)]
     pub fn latest_date(&self) -> u64 {
         let latest = self.cx.calendar.as_ref().map(|calendar| calendar.latest);
         latest.unwrap_or(0).max(self.cx.channels.latest_date)
@@ -73,12 +75,14 @@ impl Node {
         let Now { mono, unix } = self.cx.now;
         // No node has this origin, so no reader covers the loss.
         let origin = NodeId(self.cx.node_id.0 ^ 1 << 127);
-        let loss = Loss::new(Name::default(), origin, mono.as_micros() + 1, unix);
-        self.restore_loss_of_all(&loss);
-        self.cx.emit_history(history::Output::Hole {
-            loss: Box::new(loss),
-            was_followed: false,
-        });
+        let loss = GeneralLoss {
+            origin,
+            number: mono.as_micros() + 1,
+            ts: unix,
+        };
+        self.restore_general_loss(loss);
+        self.cx
+            .emit_history(history::Output::GeneralLoss(Box::new(loss)));
     }
 
     #[cold]
@@ -108,7 +112,7 @@ impl Node {
             .filter_map(|(_, mark)| date_of_loss(mark))
             .fold(floor, u64::max);
         let correction = DateCorrection {
-            channel: Name::default(),
+            scope: Scope::All,
             latest_right,
             ahead: latest - now,
             floor: latest_right.min(floor + 1),

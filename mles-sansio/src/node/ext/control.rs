@@ -13,10 +13,6 @@ impl Node {
     pub(crate) fn handle_control(&mut self, input: Input) {
         let (now, cx) = (self.cx.now.mono, &mut self.cx);
         let answer = match input {
-            Input::SetDefaultRate(rate) => {
-                cx.buckets.default_rate = rate;
-                return self.sessions.update_rates(cx);
-            }
             Input::Kick(filter, duration) => {
                 if duration.is_zero() || cx.blocks.add(now, &filter, duration) {
                     let (count, effects) = self.sessions.kick(cx, &filter);
@@ -98,6 +94,7 @@ impl Node {
 
     /// Whether [`Input::Kick`] with this filter would close a session. A feed is on each channel that it reads.
     #[must_use]
+    #[doc(hidden)]
     pub fn is_selected(&self, filter: &Filter, session: &SessionInfo) -> bool {
         self.sessions.is_selected(filter, session)
     }
@@ -121,6 +118,7 @@ impl Node {
     }
 
     /// The messages in a channel's window, in no particular order, each with its [`who`](Self::who).
+    #[doc(hidden)]
     pub fn messages_of(&self, channel: &str) -> impl Iterator<Item = (&Record, Option<&Name>)> {
         let channel = self.cx.channels.by_name(channel).into_iter();
         channel.flat_map(|channel| {
@@ -130,6 +128,7 @@ impl Node {
     }
 
     /// The keys and addresses that are at their send rate.
+    #[doc(hidden)]
     pub fn slowed_senders(&self, now: Now) -> impl Iterator<Item = SlowedSender> {
         self.cx.buckets.slowed(now.mono)
     }

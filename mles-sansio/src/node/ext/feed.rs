@@ -36,28 +36,22 @@ impl Node {
     }
 
     #[inline]
-    pub(crate) fn send_to_observers(
-        &mut self,
-        group: GroupId,
-        record: &Record,
-        stamp: u64,
-        readers: Readers,
-    ) {
+    pub(crate) fn send_to_observers(&mut self, group: GroupId, record: &Record, readers: Readers) {
         if readers.is_observed {
-            self.observe(group, record, stamp);
+            self.observe(group, record);
         }
     }
 
     /// Passes an accepted entry to the feeds and the silence alarm of its channel.
     #[inline(never)]
-    pub(crate) fn observe(&mut self, group: GroupId, record: &Record, stamp: u64) {
+    pub(crate) fn observe(&mut self, group: GroupId, record: &Record) {
         let channel = self.cx.channels.get(group);
         // Z2.1
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
         send_to_feeds(&mut self.cx, group, record.ts, |stamps, name| {
-            feed::entry(stamps, name, record, stamp)
+            feed::entry(stamps, name, record)
         });
         self.note_message(group, record.ts);
     }

@@ -43,6 +43,7 @@ impl Node {
     /// # Errors
     ///
     /// The node does not have the key, or the key has expired.
+    #[doc(hidden)]
     pub fn label_of(&self, now: Now, key: Option<&Key>) -> Result<Option<Name>, Rejection> {
         let denied = |denial| Rejection::Denied(Refusal::new(denial, None));
         let (key, rules) = match (key, self.sessions.rules(), &self.cx.config.key) {
@@ -92,6 +93,7 @@ impl Node {
     /// # Errors
     ///
     /// Why the caller may not write to the channel. Its send rate does not matter.
+    #[doc(hidden)]
     pub fn upload_state(&self, now: Now, caller: &Caller) -> Result<UploadState, Rejection> {
         self.check_permissions(now, caller, Rights::Write)?;
         Ok(self.state_of_upload(caller))

@@ -21,18 +21,9 @@ pub fn protections(node: &Node) -> impl Iterator<Item = Protection> {
 
 impl Node {
     /// The state of repair on each link whose two ends support it.
+    #[doc(hidden)]
     pub fn repairs(&self) -> impl Iterator<Item = RepairStatus> {
         self.peering.links.repairs()
-    }
-
-    pub(super) fn enable_repair(&mut self, is_replica: bool) {
-        let cx = &mut self.cx;
-        cx.archive.repairs = cx
-            .archive
-            .retentions
-            .as_ref()
-            .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
-        cx.archive.is_replica = is_replica && cx.archive.repairs;
     }
 
     pub(crate) fn store_copies(&mut self, link: ConnId, copies: Box<Copies>) {

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::api::{ConnId, GroupId, Name, Record};
 use crate::channel::{Channel, Mark, Noticed};
-use crate::history::Loss;
+use crate::history::{GeneralLoss, Loss};
 use crate::node::Node;
 use crate::session::report_gap_to_feeds;
 use crate::wire::header::announces;
@@ -57,12 +57,12 @@ impl Node {
     }
 
     /// V2.5
-    pub(super) fn restore_loss_of_all(&mut self, loss: &Loss) {
+    pub(super) fn restore_general_loss(&mut self, loss: GeneralLoss) {
         if let Some(calendar) = &mut self.cx.calendar {
             calendar.note_date_of_loss(loss.ts, self.cx.now); // V8.3
         }
 
-        let (mark, channels) = (Mark::of(loss, Noticed::Earlier), &mut self.cx.channels);
+        let (mark, channels) = (Mark::from(loss), &mut self.cx.channels);
         let former = channels.forgotten.of_all_channels;
         // The same loss gets a later date if its run may have ended only after the start of this one.
         let same = former.filter(|former| former.origin == mark.origin && former.seq >= mark.seq);
@@ -99,7 +99,7 @@ impl Node {
     }
 
     /// Restores an entry. Readers that have had their replay without it get it now (V2.6).
-    pub(crate) fn restore_record(&mut self, name: &Name, record: Record) {
+    pub(crate) fn restore_record(&mut self, name: &Name, mut record: Record) {
         let cx = &self.cx;
         let is_read =
             |channel: &Channel| channel.members.with_token > 0 || !channel.observers.is_empty();
@@ -110,7 +110,7 @@ impl Node {
                 is_read(channel) && !channel.has_accepted(cx.node_id, &record)
             });
         let is_news = is_news
-            && cx.archive.retentions.is_some()
+            && cx.config.archive.is_some()
             && cx.deletions.find(name, record.id()).is_none()
             && !announces(&record.frame, &record.uid, name);
         let late = is_news.then(|| record.clone());
@@ -118,20 +118,20 @@ impl Node {
             .channels
             .by_name(name)
             .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
-        let is_foreign = cx.archive.retentions.is_some() && record.origin != cx.node_id;
+        let is_foreign = cx.config.archive.is_some() && record.origin != cx.node_id;
         let noticed = match is_foreign && !is_known {
             true => self.noticed_in_store(name),
             false => Noticed::Earlier,
         };
-        let mut stamp = self.cx.stamps.announced.take().unwrap_or(record.ts);
+        record.stamp = record.arrival();
         if is_foreign && !is_known && self.has_started() {
             if self.cx.stamps.are_stored() {
                 self.note_change(name, record.ts);
             } else {
-                stamp = self.cx.stamps.next(record.ts, self.cx.now.unix);
+                record.stamp = self.cx.stamps.next(record.ts, self.cx.now.unix);
             }
         }
-        self.restore_entry(name, record, stamp, noticed);
+        self.restore_entry(name, record, noticed);
         if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
             self.sessions.send_restored(&mut self.cx, group, &record);
         }

@@ -31,6 +31,14 @@ impl Node {
         }
     }
 
+    /// The watches need the time, which the node learns in its first step.
+    #[cold]
+    pub(crate) fn start_watches(&mut self) {
+        self.silence.start(&mut self.cx);
+        self.follow_watches();
+        self.peering.links.update_prefixes(&mut self.cx);
+    }
+
     pub(crate) fn handle_silence(&mut self, input: Input) {
         self.silence.handle(&mut self.cx, input);
         self.follow_watches();

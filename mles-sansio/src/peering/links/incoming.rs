@@ -2,7 +2,7 @@
 
 use super::Links;
 use crate::api::limits::AHEAD_MAX;
-use crate::api::{Closing, ConnId, Entry, Frame, GroupId, Record, Sent, Violation};
+use crate::api::{CloseReason, ConnId, Entry, Frame, GroupId, Record, Violation};
 use crate::channel::Dropped;
 use crate::channel::accept::Accepted;
 use crate::context::Context;
@@ -14,17 +14,17 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        (label, sent): (Label, Option<Sent>),
+        label: Label,
         mut frame: Frame,
-    ) -> Result<Option<(GroupId, Accepted)>, Closing> {
+    ) -> Result<Option<(GroupId, Accepted)>, CloseReason> {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return Ok(None);
         };
         link.incoming_parts
             .complete(&mut frame)
-            .map_err(Closing::Violation)?;
+            .map_err(CloseReason::Violation)?;
         if frame.payload.len() as u64 > cx.config.peering.max_payload {
-            return Err(Closing::Violation(Violation::LinkPayloadTooBig)); // F1.5
+            return Err(CloseReason::Violation(Violation::LinkPayloadTooBig)); // F1.5
         }
         let name = label.channel;
         let entry = Entry {
@@ -34,16 +34,20 @@ impl Links {
             uid: label.uid,
             frame,
         };
-        let record = Record { entry, sent };
+        let record = Record {
+            entry,
+            sent: label.sent,
+            stamp: 0,
+        };
         if link.is_receiving_copies() {
             let result = self.handle_copy(cx, conn, &name, record); // V9.5
-            return result.map(|()| None).map_err(Closing::Violation);
+            return result.map(|()| None).map_err(CloseReason::Violation);
         }
         let elapsed = cx.now.mono.micros_since(link.opened_at);
         let peer_now = link.peer_clock.saturating_add(elapsed);
         // F1.6: a shared database passes on what any server gave it.
         if label.ts > peer_now.saturating_add(2 * AHEAD_MAX) && !link.node_id.is_backbone() {
-            return Err(Closing::Violation(Violation::LinkTime)); // F1.6
+            return Err(CloseReason::Violation(Violation::LinkTime)); // F1.6
         }
         let was_clock_set = link.was_clock_set(cx.now);
         let group = cx.channels.id(&name);
@@ -58,7 +62,7 @@ impl Links {
         if label.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
             // O1.7: this node's clock is the wrong one. The message comes again on the next link.
             if was_clock_set {
-                return Err(Closing::Restarting);
+                return Err(CloseReason::Restarting);
             }
             cx.out.stats.link_ahead += 1;
             return Ok(None); // F1.6

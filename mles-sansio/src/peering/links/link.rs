@@ -11,7 +11,7 @@ use super::ext::names::NameSync;
 use super::ext::parts::{IncomingParts, OutgoingParts};
 use super::ext::pause::Pause;
 use super::ext::repair::Repair;
-use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Sent, Source};
+use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Source};
 use crate::wire::link_frame::Label;
 
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ pub(crate) struct Link {
     /// When the answer to this node's turn is due (G1.7). `None` if no turn is unanswered.
     pub(crate) turn_deadline: Option<Instant>,
     /// The header of a message whose payload is the next frame.
-    pub(crate) awaited_payload: Option<(Label, Option<Sent>)>,
+    pub(crate) awaited_payload: Option<Label>,
     /// Channels that are joined on the link, or will be.
     pub(crate) channels: BTreeMap<GroupId, ChannelSync>,
     /// Queue of the channels that may have something to send, each once. The key is in the

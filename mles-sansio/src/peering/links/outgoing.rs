@@ -11,7 +11,7 @@ use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record};
 use crate::channel::{Channel, DateCorrection, Mark, Noticed};
 use crate::context::{Context, Deadline};
-use crate::wire::link_frame::{ExtensionFields, Label, LinkFrame};
+use crate::wire::link_frame::{Label, LinkFrame};
 
 /// Limits on a batch: frames, and bytes besides the last message.
 const BATCH_FRAMES: usize = 256;
@@ -140,11 +140,9 @@ impl Links {
             uid: cx.node_id,
             channel: channel.name.clone(),
             have: have(channel, cx.node_id),
-        };
-        let join = join.compose_with(ExtensionFields {
             start,
-            ..ExtensionFields::default()
-        });
+        }
+        .compose();
         let state = &mut link.channels.get_mut(&group).expect(EXISTS).state;
         let SyncState::Serving { owed, .. } = state else {
             *state = SyncState::AwaitJoinReply;
@@ -223,7 +221,7 @@ impl Links {
         cx.refine_correction(&mut correction); // V8.3
         self.correct_dates(cx, group, &correction); // S2.5
         cx.trust_clock(); // V8.4
-        if cx.config.store_history || cx.out.has_restored || cx.archive.retentions.is_some() {
+        if cx.config.store_history || cx.out.has_restored || cx.config.archive.is_some() {
             cx.out.emit(Output::CorrectDates(correction));
         }
     }
@@ -319,15 +317,16 @@ impl Batch {
         self.frames.push(frame);
     }
 
-    pub(super) fn put_message(&mut self, channel: Name, Record { entry, sent }: Record) {
+    pub(super) fn put_message(&mut self, channel: Name, Record { entry, sent, .. }: Record) {
         let label = Label {
             uid: entry.uid,
             channel,
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
+            sent,
         };
-        self.put(label.compose(sent));
+        self.put(label.compose());
         let is_smaller =
             |index: usize| self.frames[index].payload.len() < entry.frame.payload.len();
         if self.largest_payload.is_none_or(is_smaller) {

@@ -7,9 +7,9 @@ use core::time::Duration;
 
 use super::introspection::KeyWatch;
 use crate::Arc;
-use crate::access::{Decision, Denial, Grant, Refusal, Rights, Rules};
+use crate::access::{Denial, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
-use crate::api::{CloseReason, Closing, ConnId, Instant, Key, Name, Output};
+use crate::api::{CloseReason, ConnId, Instant, Key, Name};
 use crate::context::{Context, Deadline, Work};
 use crate::control::buckets::Terms;
 use crate::session::{Conn, Effect, Joiner, Session, Sessions};
@@ -195,11 +195,11 @@ impl Sessions {
             Ok(grant) if has_sent && !grant.rights.may_write() => Denial::ReadOnly, // A6.1
             // A6.2
             Ok(grant) if is_member && had != grant.rights && had != Rights::ReadWrite => {
-                return self.close(cx, conn, Closing::Restarting);
+                return self.close(cx, conn, CloseReason::Restarting);
             }
             // V4.5
             Ok(grant) if is_member && from != grant.from => {
-                return self.close(cx, conn, Closing::Restarting);
+                return self.close(cx, conn, CloseReason::Restarting);
             }
             Ok(grant) => {
                 let watch = permit.take().and_then(|permit| permit.watch);
@@ -223,19 +223,12 @@ impl Sessions {
         denial: Denial,
         who: Option<Name>,
     ) -> Option<Effect> {
-        // A runtime expects decisions only if it has set rules or blocks.
-        if self.access.rules.is_some() || denial == Denial::Blocked {
-            cx.out.emit(Output::Decision(Decision {
-                conn,
-                who,
-                denial: Some(denial),
-                was_member: self.session(conn).is_some(),
-            }));
-            cx.out.stats.violations += 1;
-        } else {
-            cx.out.report_violation(conn, denial.violation());
-        }
-        self.close(cx, conn, CloseReason::Denied(denial))
+        let refusal = Refusal {
+            was_member: self.session(conn).is_some(),
+            ..Refusal::new(denial, who)
+        };
+        cx.out.stats.violations += 1;
+        self.close(cx, conn, CloseReason::Denied(refusal))
     }
 }
 
@@ -258,15 +251,6 @@ impl Permit {
 
     pub(super) fn terms(&self) -> &Terms {
         &self.grant.terms
-    }
-
-    pub(super) fn admission(&self, conn: ConnId) -> Decision {
-        Decision {
-            conn,
-            who: Some(self.grant.who.clone()),
-            denial: None,
-            was_member: false,
-        }
     }
 
     /// Notes a message of the session. Returns the rule's `who`, as an error if it may not write

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::access::{Denial, Refusal, Rules};
 use crate::api::{
-    Closing, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
+    CloseReason, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
 };
 use crate::context::Context;
 use crate::feed::{self, List, NamesState, Scope};
@@ -269,7 +269,7 @@ impl Sessions {
         );
         match rules.decide_feed(key.as_ref(), &session.uid, &list, cx.now.unix) {
             // Z1.4
-            Ok((_, scope)) if scope != feed.scope => self.close(cx, conn, Closing::Restarting),
+            Ok((_, scope)) if scope != feed.scope => self.close(cx, conn, CloseReason::Restarting),
             Ok((grant, _)) => {
                 let permit = self.access.permit(key, grant);
                 self.session_mut(conn)?.permit = Some(permit);

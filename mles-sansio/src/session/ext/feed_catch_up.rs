@@ -66,7 +66,7 @@ impl FeedProgress {
         let mut fetch = Fetch::with_purpose(Purpose::CatchUp(conn), Name::default());
         fetch.feed = Some(Box::new(FeedFetch {
             scope: feed.scope.clone(),
-            retentions: cx.archive.retentions.clone().unwrap_or_default(),
+            retentions: cx.config.retentions().cloned().unwrap_or_default(),
             now: cx.now.unix,
             head: cx.stamps.head(),
             start: self.archive_start.clone(),
@@ -133,8 +133,9 @@ impl FeedProgress {
         let outdated_from = is_outdated.then(|| FeedKey::before(archive.head + 1));
         let horizon = archive.last.into_iter().chain(outdated_from).min();
         let mut bytes = 0;
-        for (key, message) in self.merge(cx, &sources, archive.messages, horizon.as_ref()) {
-            let (record, stamp) = (&message.record, message.stamp());
+        for (key, mut message) in self.merge(cx, &sources, archive.messages, horizon.as_ref()) {
+            message.record.stamp = message.record.arrival();
+            let (record, stamp) = (&message.record, message.record.stamp);
             if bytes > cx.config.history_channel_bytes || bytes > 0 && bytes + record.cost() > room
             {
                 return (frames, true);
@@ -152,7 +153,7 @@ impl FeedProgress {
                 }
                 let frame = match message.stub {
                     Some(_) => Frame::text(GAP_NOTICE),
-                    None => feed::entry(&cx.stamps, &key.channel, record, stamp),
+                    None => feed::entry(&cx.stamps, &key.channel, record),
                 };
                 bytes += record.cost().max(frame.payload.len() as u64);
                 frames.push(frame);
@@ -220,7 +221,7 @@ impl FeedProgress {
                 is_repeat = row.map_or(is_repeat, |(_, row)| row.is_repeat);
             }
             if is_due(&key) && key.stamp >= self.start.from {
-                let mut message = Archived::from(record.clone()).stamped(key.stamp);
+                let mut message = Archived::from(record.clone());
                 message.is_repeat = is_repeat; // V7.6
                 merged.insert(key, message);
             }
@@ -234,10 +235,10 @@ impl FeedProgress {
 fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record, bool)> {
     sources.iter().flat_map(|&(channel, from)| {
         let messages = channel.history.newest_messages();
-        let readable = messages.take_while(move |(_, record)| record.ts >= from);
-        readable.map(|(stamp, record)| {
+        let readable = messages.take_while(move |record| record.ts >= from);
+        readable.map(|record| {
             (
-                FeedKey::new(stamp, record.id(), &channel.name),
+                FeedKey::new(record.stamp, record.id(), &channel.name),
                 record,
                 channel.history.is_repeat(record),
             )

@@ -77,8 +77,8 @@ fn locate_late(
 
     let mut candidates = Vec::new();
     for (channel, _) in sources {
-        for (_, stamp, record) in channel.history.messages_at(date) {
-            if let Some(place) = place_after(&channel.name, record.id(), stamp) {
+        for (_, record) in channel.history.messages_at(date) {
+            if let Some(place) = place_after(&channel.name, record.id(), record.stamp) {
                 return Some(place);
             }
             candidates.push(Cursor::of(&channel.name, record.id(), date));
@@ -108,16 +108,16 @@ fn locate_late(
 fn find(cursor: Cursor, sources: &[Source<'_>]) -> Option<Start> {
     let of_date = sources.iter().flat_map(|(channel, _)| {
         let messages = channel.history.messages_at(cursor.ts());
-        messages.map(|(arrival, stamp, record)| (arrival, stamp, &*channel.name, record))
+        messages.map(|(arrival, record)| (arrival, &*channel.name, record))
     });
-    let mut of_date: Vec<(u64, u64, &str, &Record)> = of_date.collect();
+    let mut of_date: Vec<(u64, &str, &Record)> = of_date.collect();
     of_date.sort_unstable_by_key(|(arrival, ..)| *arrival);
     let mut known = Vec::new();
-    for (_, stamp, channel, record) in of_date {
-        known.push(Cursor::of(channel, record.id(), stamp));
+    for (_, channel, record) in of_date {
+        known.push(Cursor::of(channel, record.id(), record.stamp));
         if cursor.is_of(channel, record.id(), record.ts) {
             return Some(Start {
-                from: stamp,
+                from: record.stamp,
                 is_date: false,
                 known,
             });
@@ -147,8 +147,8 @@ impl Feed {
             for mark in channel.history.losses.iter() {
                 add(&channel.name, Some(mark.id()), mark.ts, mark.stamp);
             }
-            for (stamp, expired) in channel.history.messages_before(*from) {
-                add(&channel.name, Some(expired.id()), expired.ts, stamp);
+            for expired in channel.history.messages_before(*from) {
+                add(&channel.name, Some(expired.id()), expired.ts, expired.stamp);
             }
         }
         for (channel, ts, stamp) in cx.channels.forgotten.latest() {

@@ -16,7 +16,6 @@ use crate::wire::header::Extensions;
 /// A message of a matching channel.
 #[derive(Clone, Copy)]
 struct Candidate<'a> {
-    stamp: u64,
     channel: &'a str,
     record: &'a Record,
 }
@@ -49,11 +48,10 @@ impl Feed {
     /// Whether the archive may contain one of the feed's channels.
     fn may_read_archive(&self, cx: &Context) -> bool {
         let has_archive = cx
-            .archive
-            .retentions
-            .as_ref()
+            .config
+            .retentions()
             .is_some_and(|rules| !rules.keeps_nothing() && !rules.is_remote());
-        cx.archive.serves_feeds && has_archive && self.scope.has_prefix()
+        cx.config.serves_feeds() && has_archive && self.scope.has_prefix()
             || self
                 .scope
                 .exact_names()
@@ -72,31 +70,29 @@ impl Feed {
         } else {
             cx.wall_clock.started
         };
-        let rank = |message: &Candidate<'_>| (message.record.ts.min(started), message.stamp);
+        let rank = |message: &Candidate<'_>| (message.record.ts.min(started), message.record.stamp);
         for (channel, from) in &sources {
             let visible = channel.history.newest_messages();
-            let visible = visible.take_while(|(_, it)| it.ts >= *from); // V4.5
-            for (count, (stamp, record)) in (0..).zip(visible) {
+            let visible = visible.take_while(|it| it.ts >= *from); // V4.5
+            for (count, record) in (0..).zip(visible) {
                 let is_repeat = channel.history.is_repeat(record); // V7.6
                 let channel = &*channel.name;
-                let it = Candidate {
-                    stamp,
-                    channel,
-                    record,
-                };
+                let it = Candidate { channel, record };
                 work += 1;
                 newest = newest
                     .filter(|newest| rank(newest) > rank(&it))
                     .or(Some(it));
                 // A message that has arrived while the feed waited is not part of the history.
                 let is_wanted = count < last || record.ts > self.opened && self.has_waited; // Z2.3
-                if is_wanted && !is_repeat && stamp >= remaining.from {
+                if is_wanted && !is_repeat && record.stamp >= remaining.from {
                     selected.push(it);
                 }
             }
         }
         selected.reverse();
-        selected.retain(|it| remaining.takes(it.channel, it.record.id(), it.record.ts, it.stamp));
+        selected.retain(|it| {
+            remaining.takes(it.channel, it.record.id(), it.record.ts, it.record.stamp)
+        });
         let passed = start
             .as_ref()
             .filter(|start| !start.is_date)
@@ -124,25 +120,19 @@ impl Feed {
             has_gap |= is_unplaced || self.lacks_latest(cx, &sources); // Z3.2
         }
         has_gap |= is_cut; // Z3.2
-        let newest = newest.map(
-            |Candidate {
-                 stamp,
-                 channel,
-                 record,
-             }| {
-                (
-                    stamp,
-                    cx.stamps.cursor(channel, record.id(), record.ts, stamp),
-                )
-            },
-        );
+        let newest = newest.map(|Candidate { channel, record }| {
+            let cursor = cx
+                .stamps
+                .cursor(channel, record.id(), record.ts, record.stamp);
+            (record.stamp, cursor)
+        });
         let unchanged = cursor.filter(|_| newest.is_none() && !has_gap);
         let cursor = unchanged.unwrap_or_else(|| {
             confirmed(cx, newest, self.end_of_notices(cx, &sources).max(passed))
         });
         let messages = selected
             .iter()
-            .map(|it| feed::entry(&cx.stamps, it.channel, it.record, it.stamp));
+            .map(|it| feed::entry(&cx.stamps, it.channel, it.record));
         let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         Replay {
             frames: frames.chain(messages).collect(),
@@ -156,21 +146,13 @@ impl Feed {
         let forgotten = &cx.channels.forgotten;
         let is_empty = |channel: &Channel| channel.history.messages().next().is_none();
         let has_lost = |(channel, from): &Source<'_>| {
-            let newest = channel
-                .history
-                .newest_messages()
-                .next()
-                .map(|(_, it)| it.ts);
+            let newest = channel.history.newest_messages().next().map(|it| it.ts);
             let mut losses = channel.history.losses.own();
             losses.any(|mark| mark.ts >= *from && Some(mark.ts) > newest)
         };
         let was_forgotten = forgotten.recent.iter().any(|channel| {
             let (name, lost) = (&channel.name, &channel.lost);
-            let keep = cx
-                .archive
-                .retentions
-                .as_ref()
-                .and_then(|rules| rules.kept(name));
+            let keep = cx.config.retentions().and_then(|rules| rules.kept(name));
             let is_kept = keep.is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
             self.may_read(name, lost.ts)
                 && (is_kept || !lost.has_expired)
@@ -189,10 +171,10 @@ impl Feed {
 fn keep_newest(messages: &mut Vec<Candidate<'_>>, most_bytes: u64) -> bool {
     let count = messages.len();
     if let Some(excess) = count.checked_sub(REPLAY_MAX).filter(|it| *it > 0) {
-        messages.select_nth_unstable_by_key(excess, |it| (it.stamp, it.record.order()));
+        messages.select_nth_unstable_by_key(excess, |it| (it.record.stamp, it.record.order()));
         messages.drain(..excess);
     }
-    messages.sort_unstable_by_key(|it| (it.stamp, it.record.order()));
+    messages.sort_unstable_by_key(|it| (it.record.stamp, it.record.order()));
     let mut bytes = 0;
     let too_much = messages.iter().rposition(|it| {
         bytes += it.record.cost() + it.channel.len() as u64;

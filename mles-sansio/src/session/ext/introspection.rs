@@ -6,7 +6,7 @@ use alloc::string::String;
 
 use super::access::{Access, AwaitCheck};
 use crate::access::{Denial, Refusal, Rights, Rules};
-use crate::api::{Closing, ConnId, Frame, Key, Output, Source, Violation};
+use crate::api::{CloseReason, ConnId, Frame, Key, Output, Source, Violation};
 use crate::context::Context;
 use crate::session::{Conn, Effect, Joiner, Session, Sessions};
 use crate::wire::header::Extensions;
@@ -75,7 +75,7 @@ impl Sessions {
             Ok(description) => {
                 let frames = description.into();
                 cx.out.emit(Output::Send { conn, frames });
-                self.close(cx, conn, Closing::Answer)
+                self.close(cx, conn, CloseReason::Answer)
             }
             Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
         }

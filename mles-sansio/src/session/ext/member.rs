@@ -90,7 +90,8 @@ impl Session {
     pub(crate) fn report_admission(&self, cx: &mut Context, conn: ConnId) {
         // A page reports every 20 s, which would fill the log.
         if let Some(permit) = self.permit.as_ref().filter(|_| !self.is_report) {
-            cx.out.emit(Output::Decision(permit.admission(conn)));
+            let who = permit.who().clone();
+            cx.out.emit(Output::Admitted { conn, who });
         }
     }
 

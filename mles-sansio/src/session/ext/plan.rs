@@ -65,10 +65,14 @@ impl Plan {
         seq_at_join: u64,
         extensions: Extensions,
     ) -> (Self, Option<String>) {
-        let reporting = extensions
-            .entries
-            .as_ref()
-            .filter(|entries| entries.wants_reports && cx.archive.reports_storage);
+        let reporting = extensions.entries.as_ref().filter(|entries| {
+            entries.wants_reports
+                && cx
+                    .config
+                    .archive
+                    .as_ref()
+                    .is_some_and(|archive| archive.reports_storage)
+        });
         let reporting = reporting.filter(|_| cx.local_retention(session.group).is_some()); // V7.1
         let reports = reporting
             .and_then(|entries| entries.sent)

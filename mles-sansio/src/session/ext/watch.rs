@@ -82,7 +82,7 @@ fn arrivals(channel: &Channel) -> impl Iterator<Item = (EntryId, u64, u64)> {
     let held = channel
         .history
         .newest_messages()
-        .map(|(stamp, record)| (record.id(), record.ts, stamp));
+        .map(|record| (record.id(), record.ts, record.stamp));
     held.chain(
         channel
             .history

@@ -3,30 +3,22 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt;
 
-use super::{ExtensionFields, Label, LinkFrame};
-use crate::api::{Frame, NodeId, Sent};
+use super::{Label, LinkFrame, Offers};
+use crate::api::{Frame, NodeId};
 use crate::wire::json;
 
 impl LinkFrame {
     /// Composes the frame: members in the order of the specification, without white space (F1.1).
     #[must_use]
     pub fn compose(&self) -> Frame {
-        self.compose_with(ExtensionFields::default())
-    }
-
-    pub(crate) fn compose_with(&self, fields: ExtensionFields) -> Frame {
-        let ExtensionFields {
-            offers,
-            start,
-            sent,
-        } = fields;
         Frame::text(match self {
             Self::Handshake(it) => {
                 let (uid, channel, path) = (it.uid, quoted(&it.channel), nodes(&it.path));
                 let auth = it.auth.as_ref().map(|auth| quoted(auth.reveal()));
                 let auth = auth.map_or(String::new(), |auth| format!(r#","auth":{auth}"#));
-                let (ts, max) = (it.ts, it.max);
+                let (ts, max, offers) = (it.ts, it.max, it.offers);
                 let probe = if it.probe { r#","probe":true"# } else { "" };
                 format!(
                     r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{probe}{offers}}}"#
@@ -36,7 +28,12 @@ impl LinkFrame {
                 let (path, turn) = (nodes(path), if *turn { r#","turn":true"# } else { "" });
                 format!(r#"{{"uid":"{uid}","peer":true,"path":[{path}]{turn}}}"#)
             }
-            Self::Join { uid, channel, have } => {
+            Self::Join {
+                uid,
+                channel,
+                have,
+                start,
+            } => {
                 let have = have.iter().map(|(node, seq)| format!(r#""{node}":{seq}"#));
                 let (channel, have) = (quoted(channel), have.collect::<Vec<_>>().join(","));
                 let start = start.map_or(String::new(), |start| format!(r#","start":{start}"#));
@@ -52,21 +49,42 @@ impl LinkFrame {
                 let channel = quoted(channel);
                 format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
             }
-            Self::Message(label) => return label.compose(sent),
+            Self::Message(label) => return label.compose(),
         })
     }
 }
 
 impl Label {
-    /// Composes the header of a message, with `sent` if it has one (E3.6).
+    /// Composes the header of a message.
     #[must_use]
-    pub fn compose(&self, sent: Option<Sent>) -> Frame {
+    pub fn compose(&self) -> Frame {
         let (uid, channel) = (quoted(&self.uid), quoted(&self.channel));
         let (node, seq, ts) = (self.origin, self.seq, self.ts);
-        let sent = sent.map_or(String::new(), |sent| format!(r#","sent":"{sent}""#));
+        let sent = self
+            .sent
+            .map_or(String::new(), |sent| format!(r#","sent":"{sent}""#));
         Frame::text(format!(
             r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{sent}}}"#
         ))
+    }
+}
+
+/// The fields of JSON, each after a comma.
+impl fmt::Display for Offers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(is_replica) = self.replica {
+            write!(f, r#","replica":{is_replica}"#)?;
+        }
+        if self.history {
+            f.write_str(r#","history":1"#)?;
+        }
+        if self.prefixes {
+            f.write_str(r#","prefixes":true"#)?;
+        }
+        if self.repair {
+            f.write_str(r#","repair":1"#)?;
+        }
+        Ok(())
     }
 }
 

@@ -2,44 +2,34 @@
 
 use alloc::vec::Vec;
 
-use super::{ExtensionFields, Handshake, LINK_HEADER_MAX, Label, LinkFrame};
-use crate::api::{Frame, Kind, Name, NodeId, Sent};
+use super::{Handshake, LINK_HEADER_MAX, Label, LinkFrame, Offers};
+use crate::api::{Frame, Kind, Name, NodeId};
 use crate::wire::auth::Auth;
+use crate::wire::envelope::parse_sent;
 use crate::wire::header::HEADER_MAX;
 use crate::wire::json::{self, Value};
 
 /// Parses a header frame; `None` if it is not valid (F1.4).
 #[must_use]
 pub fn parse(frame: &Frame) -> Option<LinkFrame> {
-    parse_with_sent(frame).map(|(frame, _)| frame)
-}
-
-/// Also returns the member `sent`, which the header of a message may have (E3.6).
-#[must_use]
-pub fn parse_with_sent(frame: &Frame) -> Option<(LinkFrame, Option<Sent>)> {
-    parse_all(frame).map(|(frame, fields)| (frame, fields.sent))
-}
-
-pub(crate) fn parse_all(frame: &Frame) -> Option<(LinkFrame, ExtensionFields)> {
     if frame.kind != Kind::Text || frame.payload.len() > LINK_HEADER_MAX {
         return None;
     }
     let text = core::str::from_utf8(&frame.payload).ok()?;
     let mut values = [const { None }; NAMES.len()];
-    let mut fields = ExtensionFields::default();
     json::object(text, |name, value| {
-        match NAMES
+        if let Some(index) = NAMES
             .iter()
             .position(|known| known.as_bytes() == name.bytes())
         {
-            Some(index) => values[index] = Some(value),
-            None => fields.read(name.bytes(), value),
+            values[index] = Some(value);
         }
     })
     .ok()?;
-    Some((from_members(&mut values)?, fields))
+    from_members(&mut values)
 }
 
+/// An invalid value of an extension's field counts as absent.
 fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     let mut take = |name| values[NAMES.iter().position(|it| *it == name)?].take();
     if let Some(origin) = take("node") {
@@ -52,6 +42,7 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
             origin: node(origin)?,
             seq: take("seq")?.into_number().filter(|seq| *seq > 0)?,
             ts: take("ts")?.into_number().filter(|ts| *ts > 0)?,
+            sent: parse_sent(take("sent")),
         }));
     }
     let (uid, peer) = (node(take("uid")?)?, boolean(take("peer")?)?);
@@ -65,7 +56,13 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     }
     if let Some(have) = take("have") {
         let have = numbers(have)?;
-        return Some(LinkFrame::Join { uid, channel, have });
+        let start = take("start").and_then(Value::into_number);
+        return Some(LinkFrame::Join {
+            uid,
+            channel,
+            have,
+            start,
+        });
     }
     if let Some(done) = take("done") {
         return boolean(done)?.then_some(LinkFrame::Done { uid, channel });
@@ -82,13 +79,19 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
         ts: take("ts")?.into_number()?,
         max: take("max")?.into_number()?,
         probe: flag(take("probe"))?,
+        offers: Offers {
+            history: take("history").and_then(Value::into_number) >= Some(1),
+            prefixes: take("prefixes").and_then(boolean) == Some(true),
+            repair: take("repair").and_then(Value::into_number) >= Some(1),
+            replica: take("replica").and_then(boolean),
+        },
     }))
 }
 
-/// The fields of peering itself. Unknown fields are ignored (F1.1).
-const NAMES: [&str; 13] = [
-    "uid", "channel", "auth", "peer", "path", "ts", "max", "have", "done", "node", "seq", "probe",
-    "turn",
+/// Other fields are ignored (F1.1).
+const NAMES: [&str; 19] = [
+    "uid", "channel", "node", "seq", "ts", "sent", "peer", "auth", "path", "max", "have", "done",
+    "probe", "turn", "start", "history", "prefixes", "repair", "replica",
 ];
 
 fn name(value: Value<'_>) -> Option<Name> {
@@ -144,8 +147,7 @@ fn numbers(value: Value<'_>) -> Option<Vec<(NodeId, u64)>> {
 }
 
 /// 128 bits from exactly 32 lower-case hexadecimal digits.
-#[must_use]
-pub fn hex128(digits: &str) -> Option<u128> {
+pub(crate) fn hex128(digits: &str) -> Option<u128> {
     let lower = |digit: u8| digit.is_ascii_digit() || (b'a'..=b'f').contains(&digit);
     let whole = digits.len() == 32 && digits.bytes().all(lower);
     whole.then(|| u128::from_str_radix(digits, 16).ok())?

@@ -21,6 +21,7 @@ fn frames() -> Vec<(LinkFrame, &'static str)> {
         ts: (1 << 53) - 1,
         max: 0,
         probe: true,
+        offers: Offers::default(),
     };
     let bare = Handshake {
         auth: None,
@@ -39,11 +40,13 @@ fn frames() -> Vec<(LinkFrame, &'static str)> {
         origin: O,
         seq: 1,
         ts: 2,
+        sent: None,
     };
     let (uid, join) = (N, |have| LinkFrame::Join {
         uid: N,
         channel: channel(),
         have,
+        start: None,
     });
     vec![
         (
@@ -130,7 +133,12 @@ fn members_come_in_any_order_with_others_and_each_once() {
     let swapped =
         r#"{"have":{},"peer":true,"channel":"c","uid":"00000000000000000123456789abcdef"}"#;
     let (uid, channel, have) = (N, "c".into(), vec![]);
-    let join = LinkFrame::Join { uid, channel, have };
+    let join = LinkFrame::Join {
+        uid,
+        channel,
+        have,
+        start: None,
+    };
     assert_eq!(parse(&Frame::text(swapped)), Some(join));
 }
 

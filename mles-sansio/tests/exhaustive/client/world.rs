@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use mles_sansio::access::Channels;
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    Goodbye, HistoryOptions, Position, ServerFeatures,
+    Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, HistoryOptions,
+    Position, ServerFeatures,
 };
 use mles_sansio::history::{self, Retention, Retentions};
 use mles_sansio::{ConnId, Ending, Event, Frame, Input, Node, Now, Output, Role, Source};
@@ -63,11 +63,26 @@ struct Connection {
 }
 
 fn new_node(run: usize) -> Node {
-    Node::new(config(&Bounds::of(PAIR)), &seed(run))
+    let kept = Retentions::new(vec![(Channels::One(ROOM.into()), Retention::Forever)]);
+    let mut config = config(&Bounds::of(PAIR));
+    config.archive = Some(history::Archive {
+        retentions: Arc::new(kept),
+        reports_storage: true,
+        ..Default::default()
+    });
+    Node::new(config, &seed(run))
 }
 
-fn new_client(run: usize) -> Client {
-    Client::new(ClientConfig::new("alice", ROOM), &seed(run)).unwrap()
+fn new_client(run: usize, position: Option<Position>) -> Client {
+    let mut history = HistoryOptions::default();
+    (history.start, history.position) = (Some(0), position);
+    let config = ClientConfig {
+        resend_after_crash: true,
+        await_stored: true,
+        history: Some(history),
+        ..ClientConfig::new("alice", ROOM)
+    };
+    Client::new(config, &seed(run)).unwrap()
 }
 
 impl World {
@@ -78,7 +93,7 @@ impl World {
         };
         let mut world = Self {
             node: new_node(0),
-            client: new_client(0),
+            client: new_client(0, None),
             position: None,
             requests: VecDeque::new(),
             facts: Facts {
@@ -89,7 +104,6 @@ impl World {
             },
         };
         world.start_node().unwrap();
-        world.start_client().unwrap();
         world
     }
 
@@ -144,7 +158,7 @@ impl World {
         match step {
             Step::ClientSends => {
                 facts.is_sending = true;
-                self.tell_client(ClientEvent::Send { frame: OWN.into() })?;
+                self.tell_client(ClientInput::Send { frame: OWN.into() })?;
             }
             Step::OtherSends => {
                 facts.published += 1;
@@ -157,8 +171,11 @@ impl World {
                     .lost
                     .extend(facts.connection.take().map(|open| open.at_node));
                 (facts.is_sending, facts.was_killed) = (false, true);
-                self.client = new_client(1);
-                self.start_client()?;
+                self.position = self
+                    .position
+                    .take()
+                    .map(|position| Position::parse(&position.to_string()).unwrap());
+                self.client = new_client(1, self.position.clone());
             }
             Step::Crash => self.crash()?,
             Step::NodeReads => {
@@ -169,7 +186,7 @@ impl World {
             Step::ClientReads => {
                 let open = facts.connection.as_mut().unwrap();
                 let (conn, frame) = (open.at_client, open.to_client.pop_front().unwrap());
-                self.tell_client(ClientEvent::Frame { conn, frame })?;
+                self.tell_client(ClientInput::Frame { conn, frame })?;
             }
             Step::NodeNoticesLoss => {
                 let conn = facts.lost.pop_front().unwrap();
@@ -183,7 +200,7 @@ impl World {
             Step::ClientDials => {
                 let due = self.client.next_timeout().ok_or("the client never dials")?;
                 facts.client_time.mono = facts.client_time.mono.max(due);
-                self.tell_client(ClientEvent::Timeout)?;
+                self.tell_client(ClientInput::Timeout)?;
             }
         }
         self.check()
@@ -233,7 +250,7 @@ impl World {
             return Ok(());
         };
         self.facts.lost.push_back(open.at_node);
-        self.tell_client(ClientEvent::Closed {
+        self.tell_client(ClientInput::Closed {
             conn: open.at_client,
             how: Goodbye::Lost,
         })
@@ -279,9 +296,6 @@ impl World {
     }
 
     fn start_node(&mut self) -> Checked {
-        let kept = Retentions::new(vec![(Channels::One(ROOM.into()), Retention::Forever)]);
-        self.tell_node(history::Input::Enable(Arc::new(kept)))?;
-        self.tell_node(history::Input::EnableReports)?;
         let store = self.facts.store.clone();
         store
             .inputs()
@@ -297,18 +311,6 @@ impl World {
             self.answer()?;
         }
         Ok(())
-    }
-
-    fn start_client(&mut self) -> Checked {
-        let (mut options, mut history) = (ClientOptions::default(), HistoryOptions::default());
-        (options.resend_after_crash, options.await_stored) = (true, true);
-        self.position = self
-            .position
-            .take()
-            .map(|position| Position::parse(&position.to_string()).unwrap());
-        (history.start, history.position) = (Some(0), self.position.clone());
-        self.tell_client(options)?;
-        self.tell_client(history)
     }
 
     fn accept(&mut self, conn: ConnId) -> Checked {
@@ -400,8 +402,8 @@ impl World {
         Ok(None)
     }
 
-    fn tell_client(&mut self, input: impl Into<ClientInput>) -> Checked {
-        let mut inputs = VecDeque::from([input.into()]);
+    fn tell_client(&mut self, input: ClientInput) -> Checked {
+        let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
             let mut answer = None;
             for output in Vec::from_iter(self.client.step(self.facts.client_time, input)) {
@@ -433,11 +435,14 @@ impl World {
                 self.accept(at_node)?;
                 let mut features = ServerFeatures::default();
                 (features.marks_live, features.has_entries) = (true, true);
-                return Ok(Some(ClientInput::Opened { conn, features }));
+                return Ok(Some(ClientInput::Opened {
+                    conn,
+                    features: Some(features),
+                }));
             }
             ClientOutput::Send { conn, frame } => {
                 facts.connection.as_mut().unwrap().to_node.push_back(frame);
-                return Ok(Some(ClientEvent::Written { conn }.into()));
+                return Ok(Some(ClientInput::Written { conn }));
             }
             ClientOutput::Deliver { delivery, .. }
                 if delivery.joined.is_none() && delivery.frame.payload != OWN =>

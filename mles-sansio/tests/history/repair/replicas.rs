@@ -13,7 +13,7 @@ fn with_replica(keep: Retention) -> (Server, Peer) {
     let mut config = config(9);
     config.peering.link_bytes = 4096;
     let mut server = Server::with(config, keep);
-    server.step(Input::EnableRepair { is_replica: false });
+    server.enable_repair(false);
     server.step(Input::Describe(Box::default()));
     let peer = link_replica(&mut server);
     (server, peer)
@@ -70,9 +70,12 @@ fn the_frames_for_replicas_are_invalid_between_other_servers() {
 /// V10.5
 #[test]
 fn only_an_answer_to_a_replica_about_a_channel_names_the_retention() {
-    let (mut server, replica) = with_replica(Retention::For(HOUR));
+    let mut server = Server::new(9);
     let all_channels = vec![(Channels::Prefix("".into()), Retention::For(HOUR))];
-    server.step(Input::Enable(Retentions::new(all_channels).into()));
+    server.configure(|archive| archive.retentions = Retentions::new(all_channels).into());
+    server.enable_repair(false);
+    server.step(Input::Describe(Box::default()));
+    let replica = link_replica(&mut server);
     let other = server.link_with(C, json!({"replica": false}));
     let names = json!({"repair": "names", "after": ""});
     for (peer, request, keep) in [
@@ -321,7 +324,7 @@ fn changes_are_confirmed_during_the_daily_comparison() {
 #[test]
 fn a_replica_dials_at_least_every_ten_seconds() {
     let mut server = Server::kept(9);
-    server.step(Input::EnableRepair { is_replica: true });
+    server.enable_repair(true);
     server.step(Input::Describe(Box::default()));
     let peer = PeerId(0);
     server.step(Event::Peers { peers: vec![peer] });

@@ -7,7 +7,7 @@ use super::*;
 fn only_a_replica_copies_an_unused_channel_from_above() {
     for (is_replica, expected) in [(false, "names"), (true, "get")] {
         let mut server = Server::kept(9);
-        server.step(Input::EnableRepair { is_replica });
+        server.enable_repair(is_replica);
         let peer = server.link_above(B);
         assert_eq!(
             server.envelopes_with(peer.conn, "want").len(),

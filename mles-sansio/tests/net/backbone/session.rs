@@ -28,7 +28,7 @@ impl Session {
         } = answer
         {
             self.expected.insert(channel.clone(), snapshot.count);
-        } else if let Answer::Basic(BasicAnswer::Published { channel, count, .. }) = answer {
+        } else if let Answer::Published { channel, count, .. } = answer {
             if let Some(expected) = self.expected.get_mut(channel) {
                 *expected += 1;
                 *count = *expected;
@@ -46,11 +46,6 @@ impl Session {
         is_older: bool,
     ) -> Vec<Answer> {
         match request {
-            Request::Basic(request) => {
-                let published = self.execute_basic(request, engine, is_older);
-                let active = published.as_ref().and_then(name_of).filter(|_| !is_older);
-                return published.into_iter().chain(active).collect();
-            }
             Request::ListChannels { cursor } => {
                 self.hears_names = true;
                 // Each part has one name.
@@ -77,68 +72,54 @@ impl Session {
                 };
                 return losses.into_iter().filter_map(report).collect();
             }
-            other => panic!("the model does not support {other:?}"),
-        }
-        Vec::new()
-    }
-
-    fn execute_basic(
-        &mut self,
-        request: BasicRequest,
-        engine: &mut Rc<Engine>,
-        is_older: bool,
-    ) -> Option<Answer> {
-        match request {
-            BasicRequest::Subscribe { channel } => _ = self.subscribed.insert(channel),
-            BasicRequest::Unsubscribe { channel } => _ = self.subscribed.remove(&channel),
-            BasicRequest::Read { channel, have } => self.answers.push_back(Answer::Read {
+            Request::Subscribe { channel } => _ = self.subscribed.insert(channel),
+            Request::Unsubscribe { channel } => _ = self.subscribed.remove(&channel),
+            Request::Read { channel, have } => self.answers.push_back(Answer::Read {
                 snapshot: engine.read(&channel, &have),
                 losses: engine.losses(&channel),
                 channel,
             }),
-            BasicRequest::Check { channels } => {
+            Request::Check { channels } => {
                 let count = |it: &Name| (it.clone(), engine.count(it));
                 let reports = |it: &Name| (it.clone(), engine.losses(it).reports);
                 let counts = channels.iter().map(count).collect();
-                self.answers.push_back(if is_older {
-                    BasicAnswer::Checked { counts }.into()
-                } else {
-                    let (reports, (deletions, _)) =
-                        (channels.iter().map(reports).collect(), engine.deletions());
-                    Answer::Checked {
-                        counts,
-                        reports,
-                        deletions,
-                    }
+                let reports = channels.iter().filter(|_| !is_older).map(reports).collect();
+                let (deletions, _) = engine.deletions();
+                self.answers.push_back(Answer::Checked {
+                    counts,
+                    reports,
+                    deletions,
                 });
             }
-            BasicRequest::Add {
+            Request::Add {
                 channel,
                 entry,
                 announces,
+                sent,
             } => {
                 let add = if is_older {
                     Engine::add_untracked
                 } else {
                     Engine::add
                 };
-                let count = add(Rc::make_mut(engine), &channel, &entry, announces)?;
-                return Some(
-                    BasicAnswer::Published {
+                if let Some(count) = add(Rc::make_mut(engine), &channel, &entry, announces) {
+                    let active = (!is_older).then(|| Answer::Active(channel.clone()));
+                    let published = Answer::Published {
                         channel,
                         count,
                         entry,
-                    }
-                    .into(),
-                );
+                        sent,
+                    };
+                    return [published].into_iter().chain(active).collect();
+                }
             }
-            BasicRequest::Send(_) | BasicRequest::Pong | BasicRequest::Close(_) => {}
+            Request::Send(_) | Request::Pong | Request::Close(_) => {}
         }
-        None
+        Vec::new()
     }
 
     pub(super) fn has_subscribed_to(&self, publication: &Answer, is_older: bool) -> bool {
-        if let Answer::Basic(BasicAnswer::Published { channel, .. }) = publication {
+        if let Answer::Published { channel, .. } = publication {
             self.subscribed.contains(channel)
         } else if let Answer::Reported { loss, .. } = publication {
             !is_older && self.subscribed.contains(&loss.channel)
@@ -148,12 +129,4 @@ impl Session {
             self.hears_deletions
         }
     }
-}
-
-/// The publication of the name that accompanies a published entry.
-fn name_of(publication: &Answer) -> Option<Answer> {
-    let Answer::Basic(BasicAnswer::Published { channel, .. }) = publication else {
-        return None;
-    };
-    Some(Answer::Active(channel.clone()))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use black_box::{Binary, Relay, Server, TempDir, Tool, heavy};
 use mles_client::blocking::Client;
-use mles_client::{Event, Options, Trust};
+use mles_client::{Event, Options, Trust, Update};
 
 use super::{publish, start};
 
@@ -46,10 +46,12 @@ fn a_skipped_message_is_not_downloaded_again(binary: &Binary) {
     let history = |options: Options| {
         let client = Client::connect(&server.url(), options).unwrap();
         loop {
-            let event = client.next().unwrap();
-            assert!(!matches!(&event, Event::Received(delivery) if delivery.joined.is_none()));
-            assert!(!matches!(event, Event::Waiting { .. }));
-            if matches!(event, Event::CaughtUp { .. }) {
+            let update = client.next_update().unwrap();
+            assert!(!matches!(
+                update,
+                Update::Message(_) | Update::Status(Event::Waiting { .. })
+            ));
+            if matches!(update, Update::Status(Event::CaughtUp { .. })) {
                 break client.position();
             }
         }

@@ -1,6 +1,6 @@
 //! Access rules, callers without a session, and the answers that they get.
 
-use mles_sansio::access::{Channels, Decision, Denial, Rights, Rule, Rules};
+use mles_sansio::access::{Channels, Denial, Refusal, Rights, Rule, Rules};
 use mles_sansio::publish::{Caller, Identity, Published, Rejection};
 use serde_json::{Value, json};
 
@@ -54,11 +54,11 @@ pub(crate) fn read_caller(caller: &Field) -> Result<Caller> {
     })
 }
 
-pub(crate) fn write_decision(decision: &Decision) -> Result<Value> {
+pub(crate) fn write_refusal(refusal: &Refusal) -> Result<Value> {
     Ok(json!({
-        "who": decision.who.as_deref(),
-        "refused": decision.denial.map(denial).transpose()?,
-        "member": decision.was_member,
+        "who": refusal.who.as_deref(),
+        "refused": denial(refusal.denial)?,
+        "member": refusal.was_member,
     }))
 }
 

@@ -56,7 +56,11 @@ pub(crate) fn read_record(it: &mut Object) -> Result<Record> {
         frame: read_payload(it)?,
     };
     let sent = it.get("sent", read_sent)?;
-    Ok(Record { entry, sent })
+    Ok(Record {
+        entry,
+        sent,
+        stamp: 0,
+    })
 }
 
 pub(crate) fn write_record(record: &Record) -> Value {

@@ -1,6 +1,6 @@
 //! Executes the steps of a plan.
 
-use mles_sansio::client::ClientEvent;
+use mles_sansio::client::ClientInput;
 use mles_server::history::contents;
 use mles_server::internal::check;
 
@@ -37,7 +37,7 @@ impl World<'_> {
                 self.start_member(target);
                 (0..step.count).for_each(|_| self.send(target, step.size, ""));
                 if step.action == Action::Finish {
-                    self.step_client(target, ClientEvent::Finish);
+                    self.step_client(target, ClientInput::Finish);
                 }
             }
             Action::Post => (0..step.count).for_each(|_| self.post(target, channel, step.size)),

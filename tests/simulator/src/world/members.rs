@@ -1,8 +1,8 @@
 //! Programs that use the Rust client, with a stored position, as `mles pub` and `mles sub` do.
 
 use mles_sansio::client::{
-    Client, ClientConfig, ClientEvent, ClientInput, ClientNotice, ClientOptions, ClientOutput,
-    End as Ended, Goodbye, HistoryOptions, Position,
+    Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, End as Ended, Goodbye,
+    HistoryOptions, Position,
 };
 use mles_sansio::{ConnId, Frame, Instant, Now, Role};
 
@@ -60,15 +60,12 @@ impl World<'_> {
         let name = name.unwrap_or_else(|| format!("member{index}"));
         let mut config = ClientConfig::new(name, CHANNELS[member.setup.channel]);
         (config.key, config.patient) = (secret(member.setup.key), is_patient);
-        member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         member.runs += 1;
         member.unreported.clear();
-        let (mut options, mut history) = (ClientOptions::default(), HistoryOptions::default());
-        (
-            options.keep_alive,
-            options.resend_after_crash,
-            options.await_stored,
-        ) = (true, true, true);
+        config.keep_alive = true;
+        config.resend_after_crash = true;
+        config.await_stored = true;
+        let history = config.history.insert(HistoryOptions::default());
         history.send_only = member.setup.kind == Kind::SendOnly;
         history.start = (member.setup.kind == Kind::Everything).then_some(0);
         history.last = (member.setup.kind == Kind::Newest).then_some(2);
@@ -76,9 +73,9 @@ impl World<'_> {
             Position::parse(&position.to_string()).expect("a position can be read")
         });
         history.position = member.state_file.clone();
-        self.count(Rare::MemberResumesFromFile, history.position.is_some());
-        self.step_client(index, options);
-        self.step_client(index, history);
+        let resumes = history.position.is_some();
+        member.client = Some(Client::new(config, &seed).expect("the names are valid"));
+        self.count(Rare::MemberResumesFromFile, resumes);
     }
 
     pub(super) fn quit_member(&mut self, index: usize) {
@@ -106,7 +103,7 @@ impl World<'_> {
             );
             member.unreported.push(Some(message));
             let frame = self.frame_of(message, [payload(message, size), text.into()].concat());
-            self.step_client(index, ClientEvent::Send { frame });
+            self.step_client(index, ClientInput::Send { frame });
         }
     }
 
@@ -122,15 +119,14 @@ impl World<'_> {
     }
 
     pub(super) fn fire_member_timer(&mut self, index: usize) {
-        self.step_client(index, ClientEvent::Timeout);
+        self.step_client(index, ClientInput::Timeout);
     }
 
-    pub(super) fn step_client(&mut self, index: usize, input: impl Into<ClientInput>) {
+    pub(super) fn step_client(&mut self, index: usize, input: ClientInput) {
         let time = self.now();
         let Some(client) = &mut self.members[index].client else {
             return;
         };
-        let input: ClientInput = input.into();
         let recorded = (self.recording.is_some() && !matches!(input, ClientInput::Heard))
             .then(|| input.clone());
         let outputs = Vec::from_iter(client.step(
@@ -241,9 +237,10 @@ impl World<'_> {
         else {
             return self.step_client(
                 index,
-                ClientEvent::Failed {
+                ClientInput::Failed {
                     conn,
                     lasting: false,
+                    retry_after: None,
                 },
             );
         };
@@ -259,7 +256,13 @@ impl World<'_> {
             traffic.connect(pipe / 2, index, channel, process);
         }
         let features = self.setup.features_of(server);
-        self.step_client(index, ClientInput::Opened { conn, features });
+        self.step_client(
+            index,
+            ClientInput::Opened {
+                conn,
+                features: Some(features),
+            },
+        );
     }
 
     pub(super) fn member_receives(&mut self, index: usize, pipe: usize, packet: Packet) {
@@ -278,20 +281,18 @@ impl World<'_> {
             Packet::Written | Packet::Drained => {}
         }
         let input = match packet {
-            Packet::Frame(frame) => ClientEvent::Frame { conn, frame }.into(),
+            Packet::Frame(frame) => ClientInput::Frame { conn, frame },
             Packet::Ping => ClientInput::Pinged,
             Packet::Pong => ClientInput::Pong { conn },
-            Packet::Close(code) => ClientEvent::Closed {
+            Packet::Close(code) => ClientInput::Closed {
                 conn,
                 how: Goodbye::Close(code),
-            }
-            .into(),
-            Packet::Reset => ClientEvent::Closed {
+            },
+            Packet::Reset => ClientInput::Closed {
                 conn,
                 how: Goodbye::Lost,
-            }
-            .into(),
-            Packet::Written | Packet::Drained => ClientEvent::Written { conn }.into(),
+            },
+            Packet::Written | Packet::Drained => ClientInput::Written { conn },
         };
         self.step_client(index, input);
     }

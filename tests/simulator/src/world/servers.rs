@@ -167,14 +167,12 @@ impl World<'_> {
         if self.has_small_replica() {
             small_replica::limit(&mut config, setup.is_replica);
         }
-        let node = Node::new(config, &self.seed(server, generation));
-        let (uid, bytes) = (
-            node.uid(),
-            self.setup.limits.archive_bytes.unwrap_or(4 << 30),
-        );
+        let seed = self.seed(server, generation);
+        let bytes = self.setup.limits.archive_bytes.unwrap_or(4 << 30);
         let started = machine.with_disk(|| {
             start_stepped(
-                node,
+                config,
+                &seed,
                 machine.file(),
                 Retentions::new(rules.collect()),
                 bytes,
@@ -199,7 +197,7 @@ impl World<'_> {
             next: Next::Now,
             is_woken: Box::new(services.writer_signal()),
         });
-        (uid, services)
+        (NodeId::of(&seed), services)
     }
 
     /// The running processes of a server. There are two while they overlap.

@@ -94,7 +94,7 @@ fn the_node_can_close_a_paused_session() {
         .connections
         .execute_output(Output::History(history::Output::Pause(conn)));
     client.send(&frame(TEXT, b"unread"));
-    let why = Closing::Restarting.into();
+    let why = CloseReason::Restarting;
     thread
         .connections
         .execute_output(Output::Close { conn, why });

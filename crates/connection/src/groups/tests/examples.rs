@@ -1,7 +1,7 @@
 //! Zero-copy and edge cases.
 
 use mles_common::websocket::header_len;
-use mles_sansio::{Closing, ConnId, Frame, Frames, GroupId};
+use mles_sansio::{CloseReason, ConnId, Frame, Frames, GroupId};
 
 use crate::groups::{Flushed, Groups};
 
@@ -88,7 +88,7 @@ fn many_tiny_frames_leave_the_log_in_one_pass() {
     }
     groups.delivered(GROUP);
     assert!(!groups.blocked(ONE));
-    groups.close(ONE, Closing::Restarting);
+    groups.close(ONE, &CloseReason::Restarting);
     let bytes = drain(&mut groups, ONE);
     let (data, close) = bytes.split_at(many * 3);
     assert!(data.chunks(3).all(|frame| frame == [0x81, 1, b'x']));
@@ -138,7 +138,7 @@ fn what_is_dropped_in_a_header_is_completed() {
     groups.discard(ONE);
     assert_eq!(drain(&mut groups, ONE), [0]);
     assert_eq!(groups.flushed(ONE), Flushed::Drained);
-    groups.close(ONE, Closing::Answer);
+    groups.close(ONE, &CloseReason::Answer);
     assert_eq!(drain(&mut groups, ONE), [0x88, 2, 3, 0xe8]);
 }
 

@@ -6,7 +6,7 @@
 
 use std::slice;
 
-use mles_backbone::history::{Event, LOG_BYTES, Losses, cost};
+use mles_backbone::{Event, LOG_BYTES, Losses, cost};
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Name, NodeId};
 

@@ -3,7 +3,7 @@
 //! The list is the key `mles:channels`, which `channels.lua` describes. `add.lua` publishes the name of an active channel
 //! on the topic `{mles:}:DATABASE:channels`. Older servers use neither.
 
-use mles_backbone::history::Event;
+use mles_backbone::Event;
 use mles_sansio::{HEADER_MAX, Name};
 
 use super::{Awaited, CHANNELS, Requests};

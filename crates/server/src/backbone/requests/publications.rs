@@ -1,8 +1,7 @@
 //! Converts what the engine publishes into events.
 
 use bytes::Bytes;
-use mles_backbone::Event as BasicEvent;
-use mles_backbone::history::Event;
+use mles_backbone::Event;
 use mles_sansio::Name;
 
 use super::history::{self, DELETIONS_TOPIC, LOST_TOPIC};
@@ -44,7 +43,7 @@ impl Requests {
     }
 
     /// Parses a complete publication. The topic of a channel's entries ends with a digit, unlike the other topics.
-    fn publication(&self, topic: &[u8], count: u64, body: Bytes) -> Option<Event> {
+    fn publication(&mut self, topic: &[u8], count: u64, body: Bytes) -> Option<Event> {
         let topic = std::str::from_utf8(topic).ok()?.strip_prefix("{mles:")?;
         let channel = |topic: &str| topic.strip_suffix(&self.topic_end).map(Name::from);
         if topic.ends_with(DELETIONS_TOPIC) {
@@ -54,14 +53,13 @@ impl Requests {
             history::parse_report(&channel(topic)?, count, &body)
         } else {
             let (channel, entry) = (channel(topic)?, entry::parse(body)?);
-            Some(
-                BasicEvent::Published {
-                    channel,
-                    count,
-                    entry,
-                }
-                .into(),
-            )
+            let sent = std::mem::take(&mut self.sent).remove(&entry.id());
+            Some(Event::Published {
+                channel,
+                count,
+                entry,
+                sent,
+            })
         }
     }
 }

@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use mles_common::websocket::{Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping};
-use mles_sansio::history::wire::{HistoryFrame, has_history, with_history};
+use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
 use mles_sansio::{Frame, Name, NodeId};
 
@@ -54,15 +54,15 @@ pub(super) fn backbone(engine: &Engine) -> Backbone {
 impl Peer {
     /// Dials and shakes hands.
     pub(super) fn dial(backbone: &Backbone, id: u128) -> Self {
-        Self::dial_with(backbone, id, Frame::clone)
+        Self::dial_with(backbone, id, false)
     }
 
     /// The same for a node that supports deletions and losses.
     pub(super) fn dial_with_history(backbone: &Backbone, id: u128) -> Self {
-        Self::dial_with(backbone, id, with_history)
+        Self::dial_with(backbone, id, true)
     }
 
-    fn dial_with(backbone: &Backbone, id: u128, extend: fn(&Frame) -> Frame) -> Self {
+    fn dial_with(backbone: &Backbone, id: u128, history: bool) -> Self {
         let opened = backbone.open(|| unreachable!("without TLS"), &|| false);
         let (stream, _) = opened.unwrap();
         stream
@@ -76,8 +76,8 @@ impl Peer {
             seq: 0,
             has_history: false,
         };
-        peer.send(extend(
-            &LinkFrame::Handshake(Handshake {
+        peer.send(
+            LinkFrame::Handshake(Handshake {
                 uid: peer.id,
                 channel: "mles".into(),
                 auth: None,
@@ -85,9 +85,13 @@ impl Peer {
                 ts: 1,
                 max: 16 << 20,
                 probe: false,
+                offers: wire::Offers {
+                    history,
+                    ..Default::default()
+                },
             })
             .compose(),
-        ));
+        );
         let Received::Handshake { backbone } = peer.next() else {
             panic!("no handshake");
         };
@@ -113,7 +117,15 @@ impl Peer {
 
     pub(super) fn send_join(&mut self) {
         let (uid, channel, have) = (self.id, room(), vec![]);
-        self.send(LinkFrame::Join { uid, channel, have }.compose());
+        self.send(
+            LinkFrame::Join {
+                uid,
+                channel,
+                have,
+                start: None,
+            }
+            .compose(),
+        );
     }
 
     pub(super) fn send_history(&mut self, frame: &HistoryFrame) {
@@ -124,6 +136,7 @@ impl Peer {
         self.seq += 1;
         self.send(
             LinkFrame::Message(Label {
+                sent: None,
                 uid: "alice".into(),
                 channel: room(),
                 origin: self.id,
@@ -172,7 +185,7 @@ impl Peer {
         if let Some((_, frame)) = HistoryFrame::parse(&frame) {
             return Received::History(frame);
         }
-        self.has_history |= has_history(&frame);
+        self.has_history |= matches!(wire::parse(&frame), Some(LinkFrame::Handshake(handshake)) if handshake.offers.history);
         match wire::parse(&frame) {
             Some(LinkFrame::Handshake(handshake)) => Received::Handshake {
                 backbone: handshake.uid,

@@ -2,8 +2,7 @@
 
 use std::cell::Cell;
 
-use mles_backbone::history::{self, Event, Losses};
-use mles_backbone::{Action, Snapshot};
+use mles_backbone::{Action, Event, Losses, Snapshot};
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{Entry, Frame, Name, NodeId, Sent};
 use proptest::prelude::*;
@@ -46,15 +45,14 @@ impl Real {
         }
     }
 
-    fn ask(&mut self, action: &history::Action) -> Option<Event> {
-        self.requests
-            .send(action, None, &mut self.connection.output);
+    fn ask(&mut self, action: &Action) -> Option<Event> {
+        self.requests.send(action, &mut self.connection.output);
         self.answer().1
     }
 
     fn read_all(&mut self, channel: &Name, have: &[(NodeId, u64)]) -> (Snapshot, Losses) {
         let (channel, have) = (channel.clone(), have.to_vec());
-        match self.ask(&history::Action::Basic(Action::Read { channel, have })) {
+        match self.ask(&Action::Read { channel, have }) {
             Some(Event::Read {
                 snapshot, losses, ..
             }) => (snapshot, losses),
@@ -77,13 +75,13 @@ impl Real {
         for (entry, announces) in entries {
             let (channel, entry, announces) = (channel.clone(), entry.clone(), *announces);
             let sent = Sent::parse(&format!("{:016x}.{}", 7, entry.seq));
-            let action = history::Action::Basic(Action::Add {
+            let action = Action::Add {
                 channel,
                 entry,
                 announces,
-            });
-            self.requests
-                .send(&action, sent, &mut self.connection.output);
+                sent,
+            };
+            self.requests.send(&action, &mut self.connection.output);
         }
         let (count, _) = self.answer();
         if count == Value::Null {
@@ -105,7 +103,7 @@ impl Script for Real {
 
     fn count(&mut self, channel: &Name) -> u64 {
         let channels = vec![channel.clone()];
-        let mut event = self.ask(&history::Action::Basic(Action::Check { channels }));
+        let mut event = self.ask(&Action::Check { channels });
         while event.is_none() {
             event = self.answer().1;
         }
@@ -123,16 +121,16 @@ impl Script for Real {
     }
 
     fn delete(&mut self, deletion: &Deletion) {
-        self.ask(&history::Action::Delete(deletion.clone()));
+        self.ask(&Action::Delete(deletion.clone()));
     }
 
     fn erase(&mut self, channel: &Name, ranges: &[IdRange]) {
         let (channel, ranges) = (channel.clone(), ranges.to_vec());
-        self.ask(&history::Action::Erase { channel, ranges });
+        self.ask(&Action::Erase { channel, ranges });
     }
 
     fn deletions(&mut self) -> (u64, Vec<Deletion>) {
-        match self.ask(&history::Action::ReadDeletions) {
+        match self.ask(&Action::ReadDeletions) {
             Some(Event::Deletions { count, log }) => (count, log),
             other => panic!("{other:?}"),
         }
@@ -140,7 +138,7 @@ impl Script for Real {
 
     fn report(&mut self, loss: &Loss) {
         let (channel, by, losses) = (loss.channel.clone(), NodeId(9), vec![loss.clone()]);
-        self.ask(&history::Action::Report {
+        self.ask(&Action::Report {
             channel,
             by,
             losses,
@@ -322,8 +320,9 @@ fn a_deletion_leaves_the_other_keys_in_order() {
         real.add(&room, &entry(seq), false);
         real.erase(&room, &[entry(seq).id().into()]);
     }
-    assert_eq!(real.read(&room, &[]).entries, [entry(1)]);
-    assert_eq!(Vec::from_iter(real.requests.sent.keys()), [&entry(1).id()]);
+    let snapshot = real.read(&room, &[]);
+    assert_eq!(snapshot.entries, [entry(1)]);
+    assert_eq!(Vec::from_iter(snapshot.sent.keys()), [&entry(1).id()]);
     real.erase(&room, &[entry(1).id().into()]);
     real.add(&room, &entry(100), false);
     assert!(engine.command(&["TTL", "{mles:room}:log"]).number() > 0);

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use mles_common::client::link::Link;
+use mles_common::link::Link;
 use mles_sansio::access::{Channels, Rule};
 
 use super::replace::for_link;

@@ -3,8 +3,8 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use mles_common::client::link::Link;
 use mles_common::io::address::Address;
+use mles_common::link::Link;
 use mles_sansio::access::Channels;
 
 use crate::cli::shared::server_location::ServerLocation;

@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Parser;
-use mles_common::client::chat;
-use mles_common::client::link::{self, Link};
-use mles_common::client::secret::{Secret, could_be_secret};
+use mles_common::chat;
+use mles_common::link::{self, Link};
+use mles_common::secret::{Secret, could_be_secret};
 use mles_common::tls::client_trust::parse_fingerprint;
 
 use super::{arguments, hyphens};

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use mles_common::client::link::Link;
+use mles_common::link::Link;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 

@@ -7,8 +7,8 @@ use std::os::unix::fs::{DirBuilderExt, lchown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use mles_common::client::link::Link;
 use mles_common::io::address::Address;
+use mles_common::link::Link;
 use rustls::pki_types::ServerName;
 
 use crate::cli::invite::public_page;

@@ -17,8 +17,6 @@ const LOSSES_MAX: usize = 1 << 18;
 pub(crate) struct Stored {
     pub(crate) channel: Name,
     pub(crate) record: Record,
-    /// Its place in the order of arrival. A value below the date stands for the date.
-    pub(crate) stamp: u64,
     /// The first column of the sender's line in the key file.
     pub(crate) who: Option<Name>,
 }
@@ -137,7 +135,7 @@ impl Turn {
 
 /// Whether a correction concerns a channel.
 pub(crate) fn applies(correction: &DateCorrection, channel: &str) -> bool {
-    correction.channel.is_empty() || *correction.channel == *channel
+    correction.scope.contains(channel)
 }
 
 /// Corrects a date of a channel that has not reached the file yet.

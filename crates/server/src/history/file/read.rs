@@ -11,6 +11,7 @@ use super::tables::deletions::{read_deletions, read_losses};
 use super::tables::window::{Order, read_entries};
 use super::tables::{dates, stamps, watches};
 use super::trouble::Trouble;
+use crate::history::base::losses;
 
 /// Reads what can be read of a file that can't be written, or that is damaged.
 pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
@@ -50,7 +51,7 @@ pub(crate) fn restore_losses(
     restore: &mut dyn FnMut(Input),
 ) -> Result<(), Trouble> {
     for loss in read_losses(connection)? {
-        restore(history::Input::RestoreLoss(loss).into());
+        restore(losses::to_input(loss).into());
     }
     Ok(())
 }

@@ -26,7 +26,6 @@ fn stored(number: u64, bytes: usize) -> Stored {
         },
     };
     Stored {
-        stamp: 0,
         channel: "room".into(),
         record: entry.into(),
         who: None,
@@ -97,7 +96,7 @@ fn a_list_starts_over_when_dates_are_corrected() {
         node.step(Now { mono, unix: 1 }, input).for_each(drop);
     }
     let correction = DateCorrection {
-        channel: "room".into(),
+        scope: mles_sansio::Scope::Channel("room".into()),
         latest_right: 1,
         ahead: 1,
         floor: 1,

@@ -273,7 +273,7 @@ mod tests {
                 uid: "alice".into(),
                 frame: Frame::text("x".repeat(10_000)),
             };
-            Archived::from(Record { entry, sent: None })
+            Archived::from(Record::from(entry))
         };
         let all = [1, 2, 3].map(message);
         for (bytes, count, progress) in [

@@ -14,6 +14,7 @@ use rustix::io::Errno;
 use super::{Writer, opened};
 use crate::Node;
 use crate::history::base::location::loss_marks;
+use crate::history::base::losses;
 use crate::history::base::platform::Machine;
 use crate::history::file::trouble::Trouble;
 
@@ -163,7 +164,7 @@ impl Writer {
         self.pending
             .changes
             .add_loss(loss.channel.clone(), loss.origin, (loss.seq, loss.ts));
-        Some(history::Input::RestoreLoss(loss))
+        Some(losses::to_input(loss))
     }
 
     /// Opens the archive if necessary, and measures it.

@@ -165,8 +165,6 @@ pub(crate) fn open_first(
             has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     };
-    restore(history::Input::EnableFeeds.into());
-    restore(history::Input::EnableReports.into());
     let opened = open(path, HANDOVER_TIMEOUT, machine, &mut restore);
     if let Err(Trouble::Damaged(_)) = opened {
         read_damaged(path, &mut restore);

@@ -44,15 +44,6 @@ impl Writer {
             .map_err(|why| format!("can't use '{}': {why}", path.display()))?;
         let machine = &queue.machine;
         let opened = open_first(&path, node, machine);
-        let (unix, is_replica) = (machine.unix(), settings.is_replica);
-        node.step(
-            Now {
-                unix,
-                ..Now::default()
-            },
-            mles_sansio::history::Input::EnableRepair { is_replica },
-        )
-        .for_each(drop);
         let was_in_use = matches!(opened, Err(Trouble::InUse));
         let readers = Arc::new(ReadPool::new(&path));
         readers.findings.report_to(queue, counters);

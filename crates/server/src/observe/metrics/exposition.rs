@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use mles_connection::http::STATUSES;
 use mles_sansio::internal::protection::Coverage;
-use mles_sansio::{Closing, Violation};
 
+use super::closes::CloseCause;
 use super::{INFALLIBLE, Snapshot};
 use crate::observe::refusals::Cause;
 use crate::replicas::protection::Report;
@@ -96,11 +96,10 @@ impl Snapshot {
         text.single("mles_message_bytes_total", "Payload bytes of messages accepted from clients.", stats.message_bytes);
         text.single("mles_lagged_sessions_total", "Sessions that became lagging.", stats.lagged);
         text.family("mles_closes_total", "Sessions closed by the server or by the client, by close code and cause.");
-        for why in closings() {
-            let count = self.node.closes.get(&why).copied().unwrap_or_default();
-            text.sample(format_args!("{{code=\"{}\",cause=\"{}\"}}", why.code(), cause(why)), count);
+        for cause in CloseCause::all() {
+            let count = self.node.closes.get(&cause).copied().unwrap_or_default();
+            text.sample(format_args!("{}", cause.labels()), count);
         }
-        text.sample(format_args!("{{code=\"4004\",cause=\"blocked\"}}"), self.node.blocked);
 
         if let Some(push) = &self.push {
             text.single("mles_push_subscriptions", "Devices that get notifications, counted once per channel.", push.subscriptions.load(Relaxed));
@@ -207,33 +206,4 @@ impl Exposition {
             self.sample(format_args!("{{{label}=\"{which}\"}}"), value);
         }
     }
-}
-
-/// Every cause of a close, in order.
-pub(super) fn closings() -> impl Iterator<Item = Closing> {
-    let violations = Violation::ALL.into_iter().map(Closing::Violation);
-    [Closing::Answer, Closing::Restarting, Closing::Unneeded]
-        .into_iter()
-        .chain(violations)
-}
-
-/// The label for a cause. That of a violation is the name of its variant, which never changes.
-fn cause(why: Closing) -> String {
-    match why {
-        Closing::Answer => "client".to_owned(),
-        Closing::Restarting => "restart".to_owned(),
-        Closing::Unneeded => "link_unneeded".to_owned(),
-        Closing::Violation(violation) => snake_case(&format!("{violation:?}")),
-    }
-}
-
-fn snake_case(name: &str) -> String {
-    let mut words = String::new();
-    for letter in name.chars() {
-        if letter.is_ascii_uppercase() && !words.is_empty() {
-            words.push('_');
-        }
-        words.push(letter.to_ascii_lowercase());
-    }
-    words
 }

@@ -104,11 +104,11 @@ fn snapshot() -> Snapshot {
                 bridge_dropped: 51,
             },
             closes: [
-                (Closing::Answer, 17),
-                (Closing::Violation(Violation::AuthMismatch), 18),
+                (CloseCause::Client, 17),
+                (CloseCause::Blocked, 52),
+                (CloseCause::Violation(Violation::AuthMismatch), 18),
             ]
             .into(),
-            blocked: 52,
             place: None,
         },
         counters,

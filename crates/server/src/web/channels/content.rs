@@ -2,7 +2,7 @@
 //!
 //! Nothing here refuses a request. If a step is impossible, the body keeps its bytes, and the sender gets a warning.
 
-use mles_common::client::chat;
+use mles_common::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_sansio::alert::{Captioned, Fields};
 use mles_sansio::internal::sequence::{State, Version};

@@ -1,6 +1,6 @@
 //! Many channels in one response: `GET /mles/LIST/feed` (spec: Z4.1).
 
-use mles_common::client::feed_list;
+use mles_common::feed_list;
 use mles_connection::admission::Accepted;
 use mles_connection::reader::Reader;
 use mles_sansio::Frame;

@@ -2,8 +2,8 @@
 
 use std::io::{BufReader, ErrorKind};
 
-use mles_common::client::chat;
-use mles_common::client::feed_list;
+use mles_common::chat;
+use mles_common::feed_list;
 use mles_connection::http::{Framing, Head, below_page, parse_head};
 use mles_sansio::alert::{Alert, Priority};
 use mles_sansio::feed::List;

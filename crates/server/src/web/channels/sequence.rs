@@ -32,14 +32,13 @@ pub(super) fn link(
             .count()
             .saturating_sub(MESSAGES_MAX);
         let newest = node.history(&caller.channel).skip(older);
-        let stamped = newest.map(|entry| (entry.clone(), node.stamp(&caller.channel, entry)));
-        Some((sender, Vec::from_iter(stamped)))
+        Some((sender, Vec::from_iter(newest.cloned())))
     })??;
     let mut search = Search::new(version, sender.uid, sender.who.as_deref(), fields);
     if window
         .iter()
         .rev()
-        .try_for_each(|(entry, stamp)| search.visit(&channel, entry, *stamp))
+        .try_for_each(|record| search.visit(&channel, record))
         .is_continue()
         && let Some((_, archive)) = history.archive(&channel)
     {
@@ -50,7 +49,7 @@ pub(super) fn link(
             if examined > MESSAGES_MAX {
                 return ControlFlow::Break(());
             }
-            search.visit(&channel, &message.record, message.stamp())
+            search.visit(&channel, &message.record)
         });
         // Without the archive, the update arrives as a new alert.
         _ = scanned.inspect_err(Unavailable::log);

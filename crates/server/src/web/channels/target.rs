@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use data_encoding::BASE64_NOPAD;
-use mles_common::client::{chat, link};
+use mles_common::{chat, link};
 use mles_connection::http::Head;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, HEADER_MAX, Key, Name, header};

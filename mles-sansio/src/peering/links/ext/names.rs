@@ -124,9 +124,9 @@ impl Links {
             .upstream_link()
             .is_some_and(|it| it.node_id.is_backbone());
         let retentions = cx
-            .archive
-            .retentions
-            .iter()
+            .config
+            .retentions()
+            .into_iter()
             .filter(|it| (has_database || cx.archive.is_replica) && !it.is_remote()); // V9.9
         let kept = retentions.flat_map(|it| it.iter());
         let kept = kept.filter(|(_, retention)| *retention != Retention::Off);
@@ -235,9 +235,8 @@ impl Links {
                 .upstream_link()
                 .is_some_and(|link| link.repair.is_none());
         let retentions = cx
-            .archive
-            .retentions
-            .as_ref()
+            .config
+            .retentions()
             .filter(|it| follows_all && !it.is_remote());
         let is_kept = || retentions.is_some_and(|it| it.kept(name).is_some());
         // Only an archive needs private channels.

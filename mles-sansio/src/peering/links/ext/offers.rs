@@ -13,7 +13,7 @@ use crate::wire::repair_frame::RepairFrame;
 
 impl Offers {
     pub(crate) fn of_node(cx: &Context) -> Self {
-        let history = cx.archive.retentions.is_some() && !cx.config.peering.open; // V5.1
+        let history = cx.config.archive.is_some() && !cx.config.peering.open; // V5.1
         let mut offers = Self {
             history,
             prefixes: history,

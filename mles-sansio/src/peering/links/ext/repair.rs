@@ -474,7 +474,7 @@ impl ChannelSync {
 }
 
 pub(crate) fn kept(cx: &Context, channel: &str) -> Option<Retention> {
-    cx.archive.retentions.as_ref()?.kept(channel)
+    cx.config.retentions()?.kept(channel)
 }
 
 /// Passes a query to the own archive.

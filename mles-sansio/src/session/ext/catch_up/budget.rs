@@ -35,7 +35,7 @@ pub(super) struct Budget {
 impl Default for Budget {
     fn default() -> Self {
         Self {
-            limit: 56 << 20,
+            limit: crate::history::CATCH_UP_BYTES,
             total: 0,
             by_account: BTreeMap::new(),
             by_size: BTreeMap::new(),

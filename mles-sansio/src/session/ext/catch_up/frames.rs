@@ -19,7 +19,7 @@ impl CatchUp {
             return false;
         };
         let lacks = |id| !self.plan.since.as_ref().is_some_and(|it| it.covers(id));
-        let window = channel.history.newest_messages().map(|(_, record)| record);
+        let window = channel.history.newest_messages();
         let older = window.filter(|record| {
             (self.plan.floor.max(fetched.start)..first.record.ts).contains(&record.ts)
                 && record.origin != first.record.origin

@@ -43,7 +43,6 @@ impl Sessions {
 
     pub(crate) fn limit_catch_ups(&mut self, bytes: u64) {
         self.catch_ups.budget.limit = bytes.max(1);
-        self.catch_ups.queue.retry();
     }
 
     /// `room` is what the session has waited for.

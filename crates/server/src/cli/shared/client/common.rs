@@ -5,8 +5,8 @@ use std::time::SystemTime;
 
 use clap::Args;
 use clap::builder::{PathBufValueParser, TypedValueParser};
-use mles_common::client::link::Link;
 use mles_common::io::file::NamedFile;
+use mles_common::link::Link;
 use mles_sansio::alert::Fields;
 use mles_sansio::feed::List;
 

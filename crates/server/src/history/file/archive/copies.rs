@@ -47,9 +47,11 @@ impl Tables<'_> {
             let stamp = self.stamp_for(channel, message.record.id(), previous)?;
             previous = Some((message.record.id(), stamp));
             let stored = Stored {
-                stamp,
                 channel: merge.channel.clone(),
-                record: message.record.clone(),
+                record: Record {
+                    stamp,
+                    ..message.record.clone()
+                },
                 who: None,
             };
             match message.stub {
@@ -130,8 +132,8 @@ impl Tables<'_> {
             channel: name.clone(),
             record: record.clone(),
             who: who.map(Name::from),
-            stamp: stamp as u64,
         };
+        stored.record.stamp = stamp as u64;
         stored.record.entry.ts = ts as u64;
         self.insert(&stored)?;
         // The hole for payloads ends at the newest stub of a server.

@@ -103,7 +103,7 @@ impl<'a> Channel<'a> {
             ValueRef::Null | Integer(_) | ValueRef::Real(_) | ValueRef::Blob(_) => None,
         };
         let stamp = stamps::parse(row.get_ref(9)?, entry.ts).ok_or_else(damaged)?;
-        let mut message = Archived::from(Record { entry, sent }).stamped(stamp);
+        let mut message = Archived::from(Record { entry, sent, stamp });
         message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
             let has_file: Option<bool> = row.get(8)?;

@@ -44,7 +44,6 @@ fn message(channel: &str, (server, seq): (u64, u64), ts: u64, bytes: usize) -> S
         Frame::binary(vec![7; bytes]),
     );
     Stored {
-        stamp: 0,
         channel: channel.into(),
         record: Entry {
             origin,
@@ -155,7 +154,14 @@ impl Fixture {
 
     /// Answers the request that a node makes for a client of `room` with these header fields.
     fn fetch(&self, fields: &str, since: &[(u64, u64)]) -> Fetched {
-        let mut node = Node::new(mles_sansio::Config::default(), &Seed([1; 32]));
+        let archive = Some(self.settings.for_node(false));
+        let mut node = Node::new(
+            mles_sansio::Config {
+                archive,
+                ..Default::default()
+            },
+            &Seed([1; 32]),
+        );
         let (conn, role, source) = (ConnId(1), Role::Accepted, Source(0));
         let now = Now {
             unix: self.now,
@@ -167,7 +173,6 @@ impl Fixture {
         let mut inputs: Vec<mles_sansio::Input> = vec![
             Event::Frame { conn, frame }.into(),
             Event::Opened { conn, role, source }.into(),
-            history::Input::Enable(self.settings.retentions.clone()).into(),
         ];
         while let Some(input) = inputs.pop() {
             for output in node.step(now, input) {

@@ -63,7 +63,6 @@ fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
             Frame::binary(vec![7; 2000]),
         );
         Stored {
-            stamp: 0,
             channel: "room".into(),
             record: Entry {
                 origin,
@@ -250,7 +249,6 @@ fn text(seq: u64) -> Stored {
         frame: Frame::text(format!("{}secret-{seq:05}{}", padding(31), padding(293))),
     };
     Stored {
-        stamp: 0,
         channel: "room".into(),
         record: entry.into(),
         who: None,

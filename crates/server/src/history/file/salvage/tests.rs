@@ -42,7 +42,6 @@ fn message(seq: u64) -> Stored {
         frame,
     };
     Stored {
-        stamp: 0,
         channel: "room".into(),
         record: entry.into(),
         who: None,

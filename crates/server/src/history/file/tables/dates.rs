@@ -1,5 +1,6 @@
 //! The trusted time, and corrections of stored dates (spec: S2.5, V8).
 
+use mles_sansio::Scope;
 use mles_sansio::history::{self, DoubtedDates, TrustedTime};
 use mles_sansio::{DateCorrection, Input};
 use rusqlite::{Connection, OptionalExtension, params};
@@ -133,6 +134,10 @@ fn correct(
     let update = format!(
         "UPDATE {table} SET {stamp} {column} = max(min({column} - ?1, ?2 - {HOUR}), ?3) WHERE {column} > ?2 AND {rows}"
     );
-    connection.execute(&update, params![ahead, latest, floor, &*correction.channel])?;
+    let channel = match &correction.scope {
+        Scope::All => "",
+        Scope::Channel(name) => name,
+    };
+    connection.execute(&update, params![ahead, latest, floor, channel])?;
     Ok(())
 }

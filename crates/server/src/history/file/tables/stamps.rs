@@ -32,8 +32,8 @@ pub(crate) fn column(connection: &Connection, table: &str) -> Result<&'static st
 }
 
 pub(crate) fn value(stored: &Stored) -> ValueRef<'static> {
-    if stored.stamp > stored.record.ts {
-        return Integer(stored.stamp as i64);
+    if stored.record.stamp > stored.record.ts {
+        return Integer(stored.record.stamp as i64);
     }
     Null
 }

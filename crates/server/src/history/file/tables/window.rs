@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::identity;
 
-use mles_sansio::{Entry, Input, Name, NodeId, Record, Sent, history};
+use mles_sansio::{Entry, Input, Name, NodeId, Record, Sent};
 use rusqlite::{Connection, OptionalExtension, Row};
 
 use super::stamps;
@@ -60,9 +60,7 @@ pub(crate) fn read_entries(
             && is_intact(row)?
             && let Some(stamp) = stamps::parse(row.get_ref(8)?, record.ts)
         {
-            if stamp > record.ts {
-                restore(history::Input::Stamp(stamp).into());
-            }
+            let record = Record { stamp, ..record };
             let channel = channel.clone();
             restore(Input::Restore { channel, record });
         } else if result.is_ok() {
@@ -126,9 +124,11 @@ pub(crate) fn stored(
         let who = row.get_ref(8)?.as_str().ok().map(Name::from);
         let stamp = row.get_ref(9)?;
         Ok(record(row, uids).map(|record| Stored {
-            stamp: stamps::parse(stamp, record.ts).unwrap_or(record.ts),
             channel: channel.clone(),
-            record,
+            record: Record {
+                stamp: stamps::parse(stamp, record.ts).unwrap_or(0),
+                ..record
+            },
             who,
         }))
     })?;
@@ -138,7 +138,11 @@ pub(crate) fn stored(
 /// The [`entry`] of a row, with the `sent` that follows its payload.
 pub(crate) fn record(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Record> {
     let sent = row.get_ref(6).ok()?.as_str().ok().and_then(Sent::parse);
-    entry(row, uids).map(|entry| Record { entry, sent })
+    entry(row, uids).map(|entry| Record {
+        entry,
+        sent,
+        stamp: 0,
+    })
 }
 
 /// The entry of a row: `None` if the row is not one that a server writes. `uids` has those of earlier rows, which share

@@ -16,7 +16,6 @@ fn message(channel: &str, seq: u64, cost: u64) -> Stored {
         frame: Frame::binary(vec![0; cost as usize - 65]),
     };
     Stored {
-        stamp: 0,
         channel: channel.into(),
         record: entry.into(),
         who: None,

@@ -284,7 +284,11 @@ impl Reader {
             frame: self.frame()?,
         };
         let sent = Sent::parse(&self.text()?);
-        let mut message = Archived::from(Record { entry, sent });
+        let mut message = Archived::from(Record {
+            entry,
+            sent,
+            stamp: 0,
+        });
         let stub = |input: &mut Self| Some(Stub::new(input.number()?, input.flag()?));
         message.stub = self.list(stub)?.pop();
         message.follows_hole = self.flag()?;

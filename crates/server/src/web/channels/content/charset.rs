@@ -4,7 +4,7 @@
 //! So a conversion is used only if it has no errors and its result looks like text.
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
-use mles_common::client::chat;
+use mles_common::chat;
 
 use super::Warning;
 use super::content_type::ContentType;

@@ -1,6 +1,6 @@
 //! A message of a channel as an event of ntfy.
 
-use mles_common::client::chat;
+use mles_common::chat;
 use mles_connection::json;
 use mles_sansio::alert::{Alert, Priority, prefix};
 use mles_sansio::feed::Cursor;

@@ -1,6 +1,6 @@
 //! Recognizes the body of a webhook as JSON, a form, a text or a file.
 
-use mles_common::client::chat;
+use mles_common::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_connection::http::Head;
 use serde_json::Value;

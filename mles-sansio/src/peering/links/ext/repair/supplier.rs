@@ -86,7 +86,7 @@ impl Supplier {
                 if after.is_empty() {
                     self.offered.clear();
                 }
-                let query = Query::Names(cx.archive.retentions.clone().unwrap_or_default());
+                let query = Query::Names(cx.config.retentions().cloned().unwrap_or_default());
                 State::Reading(request(cx, conn, &after, query), Name::default())
             }
             // V9.14: the archive may still contain a channel that is no longer kept, but does not serve it.

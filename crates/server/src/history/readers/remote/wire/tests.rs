@@ -19,7 +19,11 @@ fn messages() -> Vec<Archived> {
         frame: Frame::text("grüße"),
     };
     let sent = Sent::parse("0123456789abcdef.3");
-    let text = Archived::from(Record { entry, sent });
+    let text = Archived::from(Record {
+        entry,
+        sent,
+        stamp: 0,
+    });
     let mut stub = text.clone();
     (stub.record.entry.frame, stub.record.sent) = (Frame::binary(Vec::new()), None);
     (stub.stub, stub.follows_hole) = (Some(Stub::new(70_000, true)), true);

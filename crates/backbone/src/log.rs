@@ -18,7 +18,7 @@ pub fn cost(deletion: &Deletion) -> u64 {
 }
 
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Log {
+pub(crate) struct Log {
     channels: BTreeMap<Name, BTreeMap<IdRange, Deletion>>,
     by_age: BTreeSet<(u64, Name, IdRange)>,
     cost: u64,
@@ -26,14 +26,14 @@ pub(super) struct Log {
 
 impl Log {
     /// The deleted range that contains an id.
-    pub(super) fn find(&self, channel: &str, id: EntryId) -> Option<IdRange> {
+    pub(crate) fn find(&self, channel: &str, id: EntryId) -> Option<IdRange> {
         let last = IdRange::new(id.server, id.number, u64::MAX);
         let (range, _) = self.channels.get(channel)?.range(..=last).next_back()?;
         range.contains(id).then_some(*range)
     }
 
     /// Adds a record, unless another one contains its range. Returns whether the record was new.
-    pub(super) fn add(&mut self, deletion: &Deletion) -> bool {
+    pub(crate) fn add(&mut self, deletion: &Deletion) -> bool {
         let (channel, range) = (&deletion.channel, deletion.range);
         let (server, number) = (range.server, range.low);
         let known = self.find(channel, EntryId { server, number });
@@ -73,16 +73,16 @@ impl Log {
     }
 
     /// The deleted ranges of a channel, in ascending order.
-    pub(super) fn ranges(&self, channel: &str) -> Vec<IdRange> {
+    pub(crate) fn ranges(&self, channel: &str) -> Vec<IdRange> {
         let records = self.channels.get(channel).into_iter();
         records.flat_map(BTreeMap::keys).copied().collect()
     }
 
-    pub(super) fn records(&self) -> impl Iterator<Item = &Deletion> {
+    pub(crate) fn records(&self) -> impl Iterator<Item = &Deletion> {
         self.channels.values().flat_map(BTreeMap::values)
     }
 
-    pub(super) fn digest(&self) -> u64 {
+    pub(crate) fn digest(&self) -> u64 {
         self.records().fold(0, |digest, it| digest ^ it.digest())
     }
 }

@@ -5,7 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use mles_sansio::client::Age;
 use mles_sansio::envelope::Envelope;
 
-use super::Event;
+use crate::Event;
 
 /// When a message was sent, compared with the connections of this client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -30,7 +30,7 @@ impl MessageAge {
 
 /// Determines the [`MessageAge`] of a client's messages from the sequence of its events.
 #[derive(Clone, Debug, Default)]
-pub struct AgeTracker {
+pub(crate) struct AgeTracker {
     is_caught_up: bool,
     /// When the first connection opened, in microseconds since 1970.
     first_connected: Option<u128>,
@@ -38,19 +38,16 @@ pub struct AgeTracker {
 }
 
 impl AgeTracker {
-    /// For a client that continues from a stored position: it has missed all messages of its first replay.
-    #[must_use]
-    pub fn resumed() -> Self {
+    /// A client that continues from a stored position has missed all messages of its first replay.
+    pub(crate) fn new(has_position: bool) -> Self {
         Self {
-            is_caught_up: true,
+            is_caught_up: has_position,
             ..Self::default()
         }
     }
 
-    /// Takes the next event. The result is meaningful only for [`Event::Received`].
-    pub fn observe(&mut self, event: &Event, envelope: Option<&Envelope>) -> MessageAge {
+    pub(crate) fn observe(&mut self, event: &Event) {
         match event {
-            Event::Received(delivery) => return self.age(delivery.age, envelope),
             Event::Connected if self.first_connected.is_some() => self.has_reconnected = true,
             Event::Connected => {
                 let now = SystemTime::now().duration_since(UNIX_EPOCH);
@@ -59,16 +56,10 @@ impl AgeTracker {
             Event::CaughtUp { .. } => self.is_caught_up = true,
             Event::Waiting { .. } | Event::Resumed { .. } | Event::Ended { .. } => {}
         }
-        MessageAge::Live
     }
 
-    /// Whether the first history is complete.
-    #[must_use]
-    pub fn is_caught_up(&self) -> bool {
-        self.is_caught_up
-    }
-
-    fn age(&self, age: Age, envelope: Option<&Envelope>) -> MessageAge {
+    /// The age of a message that arrives now.
+    pub(crate) fn age(&self, age: Age, envelope: Option<&Envelope>) -> MessageAge {
         let seal = envelope.and_then(|envelope| envelope.seal);
         // If an outage interrupts the first history, the next replay contains old and missed messages. Only their times
         // tell them apart.
@@ -85,8 +76,6 @@ impl AgeTracker {
 
 #[cfg(test)]
 mod tests {
-    use mles_sansio::Frame;
-    use mles_sansio::client::Delivery;
     use mles_sansio::envelope::Seal;
 
     use super::*;
@@ -96,46 +85,44 @@ mod tests {
     fn after(events: &[Event]) -> AgeTracker {
         let mut tracker = AgeTracker::default();
         for event in events {
-            tracker.observe(event, None);
+            tracker.observe(event);
         }
         tracker
     }
 
     /// The age of a replayed message with this time and freshness, or without an envelope.
-    fn replayed(tracker: &mut AgeTracker, inside: Option<(u64, bool)>) -> MessageAge {
+    fn replayed(tracker: &AgeTracker, inside: Option<(u64, bool)>) -> MessageAge {
         let envelope = inside.map(|(ts, is_fresh)| {
             Envelope::opened("bob".into(), ts, Seal { id: 0, is_fresh }, None)
         });
-        let (frame, age, joined) = (Frame::text("x"), Age::History, None);
-        let event = Event::Received(Delivery { frame, age, joined });
-        tracker.observe(&event, envelope.as_ref())
+        tracker.age(Age::History, envelope.as_ref())
     }
 
     #[test]
     fn only_later_replays_contain_missed_messages() {
-        let mut first = after(&[Event::Connected]);
+        let first = after(&[Event::Connected]);
         assert_eq!(
-            replayed(&mut first, Some((YEAR_2200, true))),
+            replayed(&first, Some((YEAR_2200, true))),
             MessageAge::History
         );
-        let mut later = after(&[
+        let later = after(&[
             Event::Connected,
             Event::CaughtUp { resent: 0 },
             Event::Connected,
         ]);
-        assert_eq!(replayed(&mut later, None), MessageAge::Missed);
-        assert_eq!(replayed(&mut later, Some((1, true))), MessageAge::Missed);
+        assert_eq!(replayed(&later, None), MessageAge::Missed);
+        assert_eq!(replayed(&later, Some((1, true))), MessageAge::Missed);
         // D4.5
-        assert_eq!(replayed(&mut later, Some((1, false))), MessageAge::History);
+        assert_eq!(replayed(&later, Some((1, false))), MessageAge::History);
     }
 
     #[test]
     fn the_rest_of_an_interrupted_history_is_not_missed() {
-        let mut tracker = after(&[Event::Connected, Event::Connected]);
-        assert_eq!(replayed(&mut tracker, None), MessageAge::History);
-        assert_eq!(replayed(&mut tracker, Some((1, true))), MessageAge::History);
+        let tracker = after(&[Event::Connected, Event::Connected]);
+        assert_eq!(replayed(&tracker, None), MessageAge::History);
+        assert_eq!(replayed(&tracker, Some((1, true))), MessageAge::History);
         assert_eq!(
-            replayed(&mut tracker, Some((YEAR_2200, true))),
+            replayed(&tracker, Some((YEAR_2200, true))),
             MessageAge::Missed
         );
     }

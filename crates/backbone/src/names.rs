@@ -4,23 +4,22 @@ use mles_sansio::access::ReservedName;
 use mles_sansio::peering::prefixes::{PrefixFrame, Prefixes};
 use mles_sansio::{Name, NodeId};
 
-use super::Action;
-use crate::Action as BasicAction;
+use crate::Action;
 
 /// The prefixes of a node whose handshake has `"prefixes":true`.
 #[derive(Clone, Debug, Hash)]
-pub(super) struct Names {
+pub(crate) struct Names {
     backbone: NodeId,
     prefixes: Prefixes,
 }
 
 impl Names {
-    pub(super) fn new(backbone: NodeId) -> Self {
+    pub(crate) fn new(backbone: NodeId) -> Self {
         let prefixes = Prefixes::default();
         Self { backbone, prefixes }
     }
 
-    pub(super) fn handle_want(&mut self, prefixes: Prefixes) -> Vec<Action> {
+    pub(crate) fn handle_want(&mut self, prefixes: Prefixes) -> Vec<Action> {
         self.prefixes = prefixes;
         if !self.prefixes.is_empty() {
             return vec![Action::ListChannels { cursor: 0 }];
@@ -31,19 +30,19 @@ impl Names {
     }
 
     /// Passes a part of the engine's list on, and asks for the next part.
-    pub(super) fn handle_list(&self, names: Vec<Name>, cursor: u64) -> Vec<Action> {
+    pub(crate) fn handle_list(&self, names: Vec<Name>, cursor: u64) -> Vec<Action> {
         let mut actions = self.announce(names, (cursor == 0).then_some(true));
         actions.extend((cursor != 0).then_some(Action::ListChannels { cursor }));
         actions
     }
 
     /// Private channels are included, because an archive needs them. Personal ones are never kept.
-    pub(super) fn announce(&self, mut names: Vec<Name>, complete: Option<bool>) -> Vec<Action> {
+    pub(crate) fn announce(&self, mut names: Vec<Name>, complete: Option<bool>) -> Vec<Action> {
         names.retain(|it| {
             self.prefixes.matches(it) && ReservedName::of(it) != Some(ReservedName::Personal)
         });
         let frames = PrefixFrame::found(names, complete).into_iter();
-        let send = |it: PrefixFrame| BasicAction::Send(it.compose(self.backbone).into());
-        frames.map(send).map(Action::Basic).collect()
+        let send = |it: PrefixFrame| Action::Send(it.compose(self.backbone).into());
+        frames.map(send).collect()
     }
 }

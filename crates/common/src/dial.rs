@@ -19,6 +19,8 @@ pub use connect::{connect, wait};
 pub struct DialError {
     /// Whether a retry is useless.
     pub permanent: bool,
+    /// Whether this end has refused the server's certificate.
+    pub is_untrusted: bool,
     /// One line that says what to do.
     pub text: String,
 }
@@ -46,6 +48,7 @@ impl DialError {
     pub fn permanent(text: impl ToString) -> Self {
         Self {
             permanent: true,
+            is_untrusted: false,
             text: text.to_string(),
         }
     }
@@ -54,6 +57,7 @@ impl DialError {
     pub fn temporary(text: String) -> Self {
         Self {
             permanent: false,
+            is_untrusted: false,
             text,
         }
     }
@@ -84,6 +88,7 @@ impl DialError {
         match inner {
             Some(rustls::Error::InvalidCertificate(error)) => Self {
                 permanent: !is_validity_error(error),
+                is_untrusted: true,
                 text: certificate_error(error, hints),
             },
             Some(rustls::Error::InvalidMessage(_)) => {
@@ -101,6 +106,7 @@ impl DialError {
         Self {
             // 408, 425 and 429 ask for a retry.
             permanent: !matches!(status, 408 | 425 | 429 | 500..600),
+            is_untrusted: false,
             text: match status {
                 429 => format!("{shown} is asked too often (HTTP 429): try again later"),
                 503 => format!("{shown} is unavailable (HTTP 503): try again later"),
@@ -129,7 +135,8 @@ impl DialError {
 }
 
 /// The text of an error for an address that has worked before, so that the advice does not blame the address.
-pub(super) fn after_connection(text: &str) -> String {
+#[must_use]
+pub fn after_connection(text: &str) -> String {
     text.replace(CHECK_PORT, "the server is not running")
         .replace("check the address and the network", "check the network")
 }

@@ -4,8 +4,8 @@
 //! wrote it, because programs percent-encode their own punctuation.
 
 use super::has_exposed_secret;
-use crate::client::secret::Secret;
 use crate::io::text::{is_blank, trimmed};
+use crate::secret::Secret;
 use crate::tls::Pin;
 
 /// The address and the fragment of the link in a text. `None` if the text contains no fragment.

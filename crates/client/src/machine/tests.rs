@@ -1,37 +1,42 @@
 use std::time::Duration;
 
-use mles_sansio::client::Goodbye;
+use mles_common::dial::DialError;
+use mles_sansio::client::{ClientConfig, Goodbye, ServerFeatures};
 
 use super::explainer::RESTART_TIME;
 use super::*;
-use crate::client::dial::DialError;
+use crate::Event;
 
 const CONN: ConnId = ConnId(0);
 
 fn machine(adapt: impl FnOnce(&mut ClientConfig), receive: bool) -> Machine {
-    let mut config = ClientConfig::new("alice", "c");
-    adapt(&mut config);
-    Machine::new(config, receive).unwrap()
+    let mut options = Options::new("alice", "c").receive(receive);
+    adapt(&mut options.config);
+    Machine::new(&options, None).unwrap()
 }
 
-fn next_action(machine: &mut Machine) -> Option<Action> {
-    let output = machine.next_output()?;
-    let Output::Action(action, _) = output else {
-        panic!("{output:?}");
+/// Takes the updates so far, and drops the outputs for the socket.
+fn updates(machine: &mut Machine) -> Vec<Update> {
+    machine.for_socket.clear();
+    let update = |report| match report {
+        Report::Update(update) => Some(update),
+        Report::Advanced(_) => None,
     };
-    Some(action)
+    machine.for_user.drain(..).filter_map(update).collect()
 }
 
-fn actions(machine: &mut Machine, event: ClientEvent) -> Vec<Action> {
-    machine.handle(event);
-    std::iter::from_fn(|| next_action(machine)).collect()
+fn opened(conn: ConnId) -> ClientInput {
+    ClientInput::Opened {
+        conn,
+        features: None,
+    }
 }
 
 fn open(machine: &mut Machine) {
-    let dial = actions(machine, ClientEvent::Timeout);
-    assert_eq!(dial, [Action::Dial(CONN)]);
-    let opened = actions(machine, ClientEvent::Opened { conn: CONN });
-    assert!(opened.contains(&Action::Tell(Event::Connected)));
+    machine.step(ClientInput::Timeout);
+    assert_eq!(machine.for_socket, [ClientOutput::Dial { conn: CONN }]);
+    machine.step(opened(CONN));
+    assert!(updates(machine).contains(&Update::Status(Event::Connected)));
 }
 
 #[test]
@@ -42,34 +47,35 @@ fn a_full_queue_holds_back_one_message() {
     };
     let mut machine = machine(adapt, true);
     open(&mut machine);
-    let send = |text: &str| ClientEvent::Send {
+    let send = |text: &str| ClientInput::Send {
         frame: Frame::text(text.to_owned()),
     };
     for text in ["a", "b"] {
-        machine.handle(send(text));
+        machine.step(send(text));
         assert!(machine.takes_messages());
     }
-    machine.handle(send("c"));
+    machine.step(send("c"));
     assert!(!machine.takes_messages());
     // The replay contains "b", which proves that both were accepted.
-    machine.handle(ClientEvent::Written { conn: CONN });
-    machine.handle(ClientEvent::Closed {
+    machine.step(ClientInput::Written { conn: CONN });
+    machine.step(ClientInput::Closed {
         conn: CONN,
         how: Goodbye::Lost,
     });
     let again = ConnId(1);
-    machine.handle(ClientEvent::Timeout);
-    machine.handle(ClientEvent::Opened { conn: again });
-    while next_action(&mut machine).is_some() {}
+    machine.step(ClientInput::Timeout);
+    machine.step(opened(again));
+    updates(&mut machine);
     for text in ["a", "b"] {
         let frame = Frame::text(text);
-        machine.handle(ClientEvent::Frame { conn: again, frame });
+        machine.step(ClientInput::Frame { conn: again, frame });
     }
     assert!(machine.takes_messages());
-    assert_eq!(machine.progress().accepted(), 2);
+    assert_eq!(lock(&machine.progress).accepted, 2);
+    let frame = Frame::text("c");
     assert_eq!(
-        next_action(&mut machine),
-        Some(Action::Send(again, Frame::text("c")))
+        machine.for_socket.front(),
+        Some(&ClientOutput::Send { conn: again, frame })
     );
 }
 
@@ -79,23 +85,21 @@ fn send_only_clients_get_no_messages() {
         let mut machine = machine(|_| {}, receive);
         open(&mut machine);
         let frame = Frame::text("x");
-        let told = actions(&mut machine, ClientEvent::Frame { conn: CONN, frame });
-        let received = |action: &Action| matches!(action, Action::Tell(Event::Received(_)));
-        assert_eq!(told.iter().any(received), receive);
+        machine.step(ClientInput::Frame { conn: CONN, frame });
+        let received = |update: &Update| matches!(update, Update::Message(_));
+        assert_eq!(updates(&mut machine).iter().any(received), receive);
     }
 }
 
 #[track_caller]
 fn assert_told(machine: &mut Machine, expected: &str) {
-    let told = std::iter::from_fn(|| next_action(machine));
-    let why = told.filter_map(|action| match action {
-        Action::Tell(Event::Waiting { why } | Event::Ended { why, .. }) => Some(why),
-        Action::Tell(_)
-        | Action::Dial(_)
-        | Action::Send(..)
-        | Action::Close(_)
-        | Action::Drop(_) => None,
-    });
+    let why = updates(machine)
+        .into_iter()
+        .filter_map(|update| match update.status()? {
+            Event::Waiting { why } => Some(why.to_string()),
+            Event::Ended { why, .. } => Some(why.to_string()),
+            Event::Connected | Event::Resumed { .. } | Event::CaughtUp { .. } => None,
+        });
     let why: Vec<_> = why.collect();
     assert!(why.len() == 1 && why[0].starts_with(expected), "{why:?}");
 }
@@ -113,23 +117,23 @@ fn waiting_and_ended_texts() {
     ] {
         let mut machine = machine(|_| {}, true);
         open(&mut machine);
-        machine.handle(ClientEvent::Closed { conn: CONN, how });
+        machine.step(ClientInput::Closed { conn: CONN, how });
         assert_told(&mut machine, expected);
-        assert!(!machine.has_ended());
+        assert!(!machine.has_ended);
     }
     for patient in [true, false] {
         let mut machine = machine(|config| config.patient = patient, true);
-        machine.handle(ClientEvent::Timeout);
-        machine.failed(CONN, passing());
+        machine.step(ClientInput::Timeout);
+        machine.dial_failed(CONN, passing());
         let later = if patient { "; trying again in 0." } else { "" };
         assert_told(&mut machine, &format!("nobody listens at h:1{later}"));
-        assert_eq!(machine.has_ended(), !patient);
+        assert_eq!(machine.has_ended, !patient);
     }
 }
 
 #[test]
 fn a_port_that_has_worked_is_not_blamed() {
-    let address = crate::io::address::Address::parse("wss://h:1").unwrap();
+    let address = mles_common::io::address::Address::parse("wss://h:1").unwrap();
     let refused = std::io::ErrorKind::ConnectionRefused.into();
     let down = "nobody listens at h:1: the server is not running; ";
     for (how, is_late, expected) in [
@@ -139,12 +143,13 @@ fn a_port_that_has_worked_is_not_blamed() {
     ] {
         let mut machine = machine(|config| config.backoff_first = Duration::ZERO, true);
         open(&mut machine);
-        actions(&mut machine, ClientEvent::Closed { conn: CONN, how });
+        machine.step(ClientInput::Closed { conn: CONN, how });
+        updates(&mut machine);
         if is_late {
             machine.explainer.last_closed = Some((how, Instant::now() - RESTART_TIME));
         }
-        actions(&mut machine, ClientEvent::Timeout);
-        machine.failed(ConnId(1), DialError::from_tcp(&address, &refused));
+        machine.step(ClientInput::Timeout);
+        machine.dial_failed(ConnId(1), DialError::from_tcp(&address, &refused));
         assert_told(&mut machine, expected);
     }
 }
@@ -159,11 +164,11 @@ fn repeated_closes_without_a_code() {
         (1, "the server closes the connection again and again"),
     ] {
         let conn = ConnId(conn);
-        machine.handle(ClientEvent::Timeout);
-        machine.handle(ClientEvent::Opened { conn });
-        while next_action(&mut machine).is_some() {}
+        machine.step(ClientInput::Timeout);
+        machine.step(opened(conn));
+        updates(&mut machine);
         let how = Goodbye::Close(1005);
-        machine.handle(ClientEvent::Closed { conn, how });
+        machine.step(ClientInput::Closed { conn, how });
         assert_told(&mut machine, expected);
     }
 }
@@ -172,27 +177,27 @@ fn repeated_closes_without_a_code() {
 fn a_ping_is_cancelled_when_its_connection_closes() {
     let (conn, how) = (CONN, Goodbye::Lost);
     for (event, expected) in [
-        (ClientEvent::Timeout, Some(CONN)),
-        (ClientEvent::Finish, None),
-        (ClientEvent::Closed { conn, how }, None),
+        (ClientInput::Timeout, true),
+        (ClientInput::Finish, false),
+        (ClientInput::Closed { conn, how }, false),
     ] {
         // One message fills this queue so far that the client asks for a pong.
         let mut machine = machine(|config| config.queue_messages = 2, true);
-        let _heard = machine.watch_connections();
-        machine.handle(ClientEvent::Timeout);
-        machine.opened(CONN, true);
+        machine.step(ClientInput::Timeout);
+        let mut features = ServerFeatures::default();
+        features.marks_live = true;
+        machine.step(ClientInput::Opened {
+            conn,
+            features: Some(features),
+        });
         let frame = Frame::text("a");
-        machine.handle(ClientEvent::Send { frame });
-        machine.handle(ClientEvent::Written { conn });
-        machine.handle(event);
-        assert_eq!(machine.take_ping(), expected);
-        assert_eq!(machine.take_ping(), None);
+        machine.step(ClientInput::Send { frame });
+        machine.step(ClientInput::Written { conn });
+        machine.step(event);
+        assert_eq!(machine.needs_ping, expected);
     }
 }
 
 fn passing() -> DialError {
-    DialError {
-        permanent: false,
-        text: "nobody listens at h:1".to_owned(),
-    }
+    DialError::temporary("nobody listens at h:1".to_owned())
 }

@@ -4,7 +4,7 @@ use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::client::link::Link;
+use crate::link::Link;
 
 const NOW: u64 = 1_766_556_000_000;
 
@@ -100,7 +100,7 @@ fn step(reader: &mut Member, step: &Value) -> Value {
 #[test]
 fn vectors() {
     let cases: Vec<Value> =
-        serde_json::from_str(include_str!("../../../../../spec/vectors/private.json")).unwrap();
+        serde_json::from_str(include_str!("../../../../spec/vectors/private.json")).unwrap();
     assert!(cases.len() > 200);
     for mut case in cases {
         // Keys do not leave their type. The frames show that they are right.

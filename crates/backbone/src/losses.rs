@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use mles_sansio::history::Loss;
 use mles_sansio::{Entry, EntryId, Name, NodeId, header};
 
-use super::Losses;
-use super::log::Log;
-use crate::Snapshot;
 use crate::adapter::Node;
+use crate::log::Log;
+use crate::{Losses, Snapshot};
 
 /// The loss that an entry is for a node, if the entry is a message above the node's limit (F1.5).
-pub(super) fn too_large(node: Node, channel: &Name, entry: &Entry) -> Option<Loss> {
+pub(crate) fn too_large(node: Node, channel: &Name, entry: &Entry) -> Option<Loss> {
     let is_lost = entry.origin != node.id
         && entry.frame.payload.len() as u64 > node.max_payload
         && !header::announces(&entry.frame, &entry.uid, channel);
@@ -19,7 +18,7 @@ pub(super) fn too_large(node: Node, channel: &Name, entry: &Entry) -> Option<Los
 }
 
 /// The newest loss of each origin that is above what a joining node has.
-pub(super) fn above(
+pub(crate) fn above(
     have: &[(NodeId, u64)],
     node: Node,
     losses: impl Iterator<Item = Loss>,
@@ -37,7 +36,7 @@ pub(super) fn above(
 
 /// The messages that a server may have evicted without a record. Each number that is neither stored
 /// nor deleted counts, although it may belong to a replaced announcement.
-pub(super) fn possible(snapshot: &Snapshot, losses: &Losses, log: &Log) -> Vec<Loss> {
+pub(crate) fn possible(snapshot: &Snapshot, losses: &Losses, log: &Log) -> Vec<Loss> {
     let is_complete = snapshot.entries.len() as u64 >= snapshot.count;
     if is_complete || losses.untracked.is_empty() {
         return Vec::new();

@@ -172,7 +172,7 @@ fn the_port_it_has(binary: &Binary) {
         last.starts_with(&format!("mles listens on {url} (")),
         "{last}"
     );
-    let talk = [&*format!("{} talk", binary.name), &format!(":{port} ")];
+    let talk = [&*format!("{} talk", binary.name), &format!(":{port}/")];
     assert_eq!(server.stdout().with(&talk).len(), 1, "{lines:#?}");
     let mut addresses = server.addresses().iter();
     assert!(addresses.all(|it| it.ip().is_loopback() && it.port() == port));

@@ -183,7 +183,9 @@ fn lock(directory: &Path) -> io::Result<File> {
         .recursive(true)
         .mode(0o700)
         .create(directory)?;
-    let lock = File::open(directory)?;
+    // A running server holds the lock on the directory itself, for its push files.
+    let path = directory.join(LOCK);
+    let lock = File::open(&path).or_else(|_| File::create(&path))?;
     flock(&lock, FlockOperation::LockExclusive)?;
     Ok(lock)
 }
@@ -379,6 +381,8 @@ fn load(path: &Path, names: &[ServerName<'static>], now: SystemTime) -> Result<W
 }
 
 pub(super) const NONE_BEFORE: &str = "there was none";
+
+const LOCK: &str = "certificate.lock";
 
 const FILE: &str = "local.pem";
 

@@ -128,7 +128,7 @@ impl Context {
 
     #[inline]
     pub(crate) fn doubted_dates(&self) -> Option<history::DoubtedDates> {
-        self.calendar.as_ref()?.doubted
+        self.calendar.as_ref()?.doubted_dates()
     }
 
     /// The operator or a peer confirms the clock (V8.4).

@@ -99,7 +99,10 @@ pub(crate) struct Calendar {
     last_given: u64,
     pub(crate) doubt: Option<Doubt>,
     /// The dates of the doubt. Only a clock that is set forward to them confirms them.
-    pub(crate) doubted: Option<DoubtedDates>,
+    doubted: Option<DoubtedDates>,
+    /// The latest stored date, while it is far ahead of the clock and the trusted time does not
+    /// show when the error began.
+    unplaced: Option<u64>,
     /// Whether this run has corrected dates, or has raised the date of a restored message.
     pub(crate) has_corrected: bool,
     /// When the runtime last got the trusted time.
@@ -131,6 +134,8 @@ impl Calendar {
                 // Until the clock has caught up, each new message is a microsecond later than the one before.
                 until: newest.saturating_add(DRIFT_MAX),
             });
+        } else if is_unexplained && self.doubt.is_none() {
+            self.unplaced = Some(newest);
         }
         let known_floor = self.floor;
         // Without a stored message, the clock cannot be wrong about anything.
@@ -210,6 +215,7 @@ impl Calendar {
         self.latest = self.latest.max(now.unix);
         self.shown = self.shown.max(now.unix);
         self.doubt.take_if(|doubt| !is_ahead(doubt.until, now));
+        self.unplaced.take_if(|date| !is_ahead(*date, now));
         let Some(trusted) = self.trusted.as_mut().filter(|_| elapsed > 0) else {
             return;
         };
@@ -276,13 +282,28 @@ impl Calendar {
             && now.unix >= EARLIEST
     }
 
+    /// The dates that a key with a later *from* time must not read (V8.3).
+    #[inline]
+    pub(crate) fn doubted_dates(&self) -> Option<DoubtedDates> {
+        let unplaced = self.unplaced.map(|date| DoubtedDates {
+            since: 0,
+            until: date.saturating_add(DRIFT_MAX),
+        });
+        unplaced.or(self.doubted)
+    }
+
     /// No date is ahead of the clock any longer.
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.shown) = (now.unix, now.unix);
         self.restored = self.restored.min(now.unix);
-        // A corrected date is an estimate, which can be too late.
-        if let (Some(_), Some(dates)) = (self.doubt.take(), &mut self.doubted) {
-            (dates.until, self.stored_at) = (now.unix.saturating_add(1), None);
+        if self.doubt.is_some() || self.unplaced.is_some() {
+            // A corrected date is an estimate, which can be too late. A date that is less than an
+            // hour ahead is not corrected at all.
+            let until = now.unix.saturating_add(AHEAD_MAX + 1);
+            self.doubted = self
+                .doubted_dates()
+                .map(|dates| DoubtedDates { until, ..dates });
+            (self.doubt, self.unplaced, self.stored_at) = (None, None, None);
         }
         self.has_corrected = true;
     }

@@ -292,9 +292,45 @@ fn after_a_correction_a_later_key_reads_only_new_messages() {
     invite_guest(&mut server, START + 8);
     // This floor makes the corrected date too late.
     server.step(Input::TrustClock { floor: START + 9 });
-    server.world.advance(HOUR / 60);
+    server.world.advance(HOUR + HOUR / 60);
     server.post("m1");
     assert_eq!(count_for_guest(&server), 1);
+}
+
+/// V4.5, V8.4
+#[test]
+fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, DAY / 48));
+    server.restore(record(A, 2, DAY / 16));
+    let trusted = Some(TrustedTime::at(START - DAY));
+    server.step(Input::RestoreTime { trusted, newest: 0 });
+    invite_guest(&mut server, START + 2_000_000);
+
+    server.step(Input::TrustClock { floor: 0 });
+    assert!(correction(&server).is_some());
+    assert_eq!(count_for_guest(&server), 0);
+}
+
+/// V4.5, V8.3: the clock was wrong from the first run on, so the trusted time is wrong too.
+#[test]
+fn a_wrong_trusted_time_reveals_nothing_to_a_later_key() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, 2 * DAY));
+    let trusted = Some(TrustedTime::at(START + 2 * DAY));
+    server.step(Input::RestoreTime { trusted, newest: 0 });
+    invite_guest(&mut server, START);
+    assert_eq!(count_for_guest(&server), 0);
+
+    let mut set_forward = server.world.clone();
+    set_forward.now.unix += 2 * DAY;
+    set_forward.step(mles_sansio::Event::Timeout);
+    let window = set_forward.node.window(set_forward.now, &caller("guest"));
+    assert_eq!(window.unwrap().messages.len(), 1);
+
+    server.step(Input::TrustClock { floor: 0 });
+    assert!(correction(&server).is_some());
+    assert_eq!(count_for_guest(&server), 0);
 }
 
 /// V4.5, V8.3

@@ -283,6 +283,10 @@ pub enum Output {
     /// Store this for [`Input::RestoreTime`].
     #[doc(hidden)]
     TrustedTime(Box<TrustedTime>),
+    /// This replica has no keys, but its upstream has, so it admits no clients any more. Never serve
+    /// the store without keys.
+    #[doc(hidden)]
+    Closed,
     /// After the earlier messages and deletions of the channel, store the result of [`Copies::merge`]. Answer once with
     /// [`Input::Copied`].
     #[doc(hidden)]

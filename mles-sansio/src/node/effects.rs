@@ -112,6 +112,7 @@ impl Node {
                 peering::Effect::NamesSettled => {
                     self.release_feeds(self.peering.links.names_state());
                 }
+                peering::Effect::UpstreamClosed => self.close_to_strangers(),
                 peering::Effect::LinkOpened => self.silence.note_link_change(&self.cx, false),
                 peering::Effect::LinkLost => self.silence.note_link_change(&self.cx, true),
                 peering::Effect::Deletion(conn, it) => self.delete(*it, Cause::Link(conn)), // V5.2

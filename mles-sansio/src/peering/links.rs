@@ -67,6 +67,8 @@ pub(crate) enum Effect {
     NamesSettled,
     LinkOpened,
     LinkLost,
+    /// The upstream of this replica requires keys.
+    UpstreamClosed,
     /// A deletion has arrived on this link.
     Deletion(ConnId, Box<Deletion>),
     /// This link cannot supply messages of a channel.

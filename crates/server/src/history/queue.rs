@@ -482,6 +482,7 @@ impl State {
             .flatten()
             .any(|it| it.silent_since.is_some());
         self.is_urgent |= changes.time.is_some()
+            || changes.closes_file
             || !changes.corrections.is_empty()
             || !changes.deletions.is_empty();
         self.has_archive_changes |= changes.concerns_archive();

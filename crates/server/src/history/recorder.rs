@@ -148,6 +148,17 @@ impl Recorder {
         }
     }
 
+    /// Marks the history file as one whose messages were stored behind keys.
+    pub(crate) fn close_file(&mut self) {
+        tracing::warn!(
+            "the main server requires keys, but this replica has none: it admits no clients, and will not start again \
+             without --keys"
+        );
+        if let Some(writer) = &mut self.writer {
+            writer.batch.changes.closes_file = true;
+        }
+    }
+
     pub(crate) fn delete(&mut self, deletion: Deletion, is_local: bool) {
         if let Some(writer) = &mut self.writer {
             let changes = &mut writer.batch.changes;

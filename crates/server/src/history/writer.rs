@@ -209,6 +209,7 @@ impl Writer {
 
     /// Takes what has to outlive a failed transaction.
     fn keep(&mut self, taken: &mut Waiting) {
+        self.settings.is_closed |= taken.changes.closes_file;
         for correction in &taken.changes.corrections {
             self.pending.turn.correct_dates(correction);
             if correction.scope == Scope::All {

@@ -26,6 +26,14 @@ impl Node {
         self.peering.links.repairs()
     }
 
+    /// A replica without keys admits nobody once it copies a server with keys.
+    pub(crate) fn close_to_strangers(&mut self) {
+        if self.cx.config.key.is_none() && self.sessions.rules().is_none() {
+            self.set_access_rules(crate::Arc::default());
+            self.cx.emit_history(Output::Closed);
+        }
+    }
+
     pub(crate) fn store_copies(&mut self, link: ConnId, copies: Box<Copies>) {
         for tombstone in &copies.supply.deleted {
             let mut deletion =

@@ -160,6 +160,15 @@ fn an_open_and_full_replica_causes_warnings_on_both_servers(binary: &Binary) {
         assert!(site.problem(&main, code).starts_with("The replica"));
         assert!(spare.problem(&replica, code).starts_with("This server"));
     }
+
+    let read = replica.get("/mles/family/messages?before=now");
+    assert_eq!(read.status, 401, "{}", read.text());
+    replica.stop().assert_code(0);
+    let file = format!("--port 0 --history-file {}", spare.file.display());
+    assert!(mentions(
+        &Launch::new(binary).line(&file).run(),
+        "stored behind keys"
+    ));
 }
 
 fn full_archives_with_equal_limits_cause_no_warning(binary: &Binary) {

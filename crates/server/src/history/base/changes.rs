@@ -46,6 +46,8 @@ pub(crate) struct Changes {
     /// The new states of silence alarms. `None` ends a watch.
     pub(crate) watches: HashMap<Name, Option<Watch>>,
     pub(crate) time: Option<TrustedTime>,
+    /// Whether the messages are behind keys from now on.
+    pub(crate) closes_file: bool,
 }
 
 impl Changes {
@@ -67,6 +69,7 @@ impl Changes {
 
     pub(crate) fn append(&mut self, later: Self) {
         self.add_corrections(&later.corrections);
+        self.closes_file |= later.closes_file;
         self.time = later.time.or(self.time);
         self.deletions.extend(later.deletions);
         self.deleted_by_peers.extend(later.deleted_by_peers);
@@ -93,6 +96,7 @@ impl Changes {
     pub(crate) fn is_empty(&self) -> bool {
         let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
         !has_lists
+            && !self.closes_file
             && self.time.is_none()
             && self.losses.is_empty()
             && self.holes.is_empty()

@@ -233,7 +233,7 @@ impl Direction<'_> {
     fn openness(&self) -> Option<Warning> {
         let Self { holder, owner, .. } = self;
         (self.must_be_closed && !self.holder_profile.is_closed).then(|| {
-            let text = format!("{holder} lets clients without a key read and write the channels of {owner}. Give the replica a key file.");
+            let text = format!("{holder} has no keys, unlike {owner}, and will not start again without them. Give the replica a key file.");
             ("replica_open", text)
         })
     }

@@ -333,7 +333,13 @@ impl Links {
             asker, supplier, ..
         } = repair;
         match frame {
-            RepairFrame::Report(report) => repair.handle_report(cx, report)?,
+            RepairFrame::Report(report) => {
+                if report.profile.is_closed && cx.archive.is_replica && self.upstream == Some(conn)
+                {
+                    self.effects.push_back(Effect::UpstreamClosed);
+                }
+                repair.handle_report(cx, report)?;
+            }
             RepairFrame::Part { size } if protects => link.incoming_parts.announce(cx, size)?,
             RepairFrame::Assemble if protects => link.incoming_parts.assemble()?,
             RepairFrame::Part { .. } | RepairFrame::Assemble => return Err(Violation::LinkFrame), // V10.1

@@ -68,6 +68,9 @@ impl Database {
     /// Stores what is not a new row of the window's table. Deletions come last, so that they cover the other changes.
     pub(crate) fn apply(&mut self, turn: &Turn, changes: &Changes) -> Result<(), Trouble> {
         let connection = &self.connection;
+        if changes.closes_file {
+            closed::mark(connection)?;
+        }
         deletions::record_losses(connection, &changes.losses)?;
         watches::record(connection, &changes.watches)?;
         changes

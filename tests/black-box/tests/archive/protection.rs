@@ -12,6 +12,7 @@ black_box::shared!(
     a_replica_is_missed_until_it_is_removed,
     an_open_and_full_replica_causes_warnings_on_both_servers,
     full_archives_with_equal_limits_cause_no_warning,
+    a_deletion_reaches_a_copy_that_only_the_replica_has_archived,
     an_ordinary_peer_does_not_count_as_protection,
     the_stored_list_of_replicas_survives_a_restore,
 );
@@ -248,4 +249,38 @@ fn the_stored_list_of_replicas_survives_a_restore(binary: &Binary) {
         status["archive"]["copies"][0]["seen"],
         "2100-01-01T00:00:00.000000Z"
     );
+}
+
+/// V3.4
+fn a_deletion_reaches_a_copy_that_only_the_replica_has_archived(binary: &Binary) {
+    let [site, spare] = [binary; 2].map(Site::new);
+    let options = "--keep forever --limit 5";
+    let main = site.launch(options).below(&[]).start();
+    let alone = spare.start(options);
+    let upload = request(
+        BOB,
+        "POST family/upload?uid=bob\nMles-Token: k3v9Qm2xTz8LwPa7",
+        b"secret",
+    );
+    let [id, _] = [&main, &alone].map(|server| {
+        let answer: Value = serde_json::from_slice(&server.request(upload.clone()).body).unwrap();
+        answer["id"].as_str().unwrap().to_owned()
+    });
+    (0..8).for_each(|_| drop(post(&alone, ALICE, "family", "later")));
+    alone.stop().assert_code(0);
+    let deleted = ask(&main, ADMIN, &format!("DELETE family/messages/{id}"));
+    assert_eq!(deleted.status, 204);
+
+    let replica = spare
+        .launch(options)
+        .line("--replica")
+        .below(&[&main])
+        .start();
+    for server in [&main, &replica] {
+        until("only the later messages remain", || {
+            let mut payloads = column(&pages(server, ADMIN, "family", ""), "payload");
+            payloads.retain(|payload| payload != "-");
+            payloads == ["later"; 8]
+        });
+    }
 }

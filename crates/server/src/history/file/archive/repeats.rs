@@ -21,6 +21,13 @@ const SEARCHED: i64 = 10_000;
 const HAS_FIRST: &str = "EXISTS (SELECT 1 FROM archived \
     WHERE channel = repeat.channel AND server = repeat.first_server AND seq = repeat.first_seq)";
 
+/// The numbered messages of other servers than `?2`, among the `?4` messages on each side of the date `?3`.
+const NEARBY: &str = "SELECT id, sent, server, seq FROM archived WHERE sent NOT NULL AND id IN (\
+    SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts <= ?3 ORDER BY ts DESC LIMIT ?4) \
+    WHERE server != ?2 UNION ALL \
+    SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts > ?3 ORDER BY ts LIMIT ?4) \
+    WHERE server != ?2)";
+
 /// Takes the row of the first copy, and the id of the later one.
 const INSERT: &str = "INSERT OR IGNORE INTO repeat SELECT later.channel, later.server, later.seq, first.server, first.seq \
     FROM archived AS first, archived AS later \
@@ -83,14 +90,9 @@ impl Suspects {
 
     /// Records the suspects that repeat a message of another server. A repeat never counts as a first copy.
     pub(super) fn store(self, connection: &Connection) -> Result<(), Trouble> {
-        let nearby = "SELECT id, sent FROM archived WHERE sent NOT NULL AND id IN (\
-            SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts <= ?3 ORDER BY ts DESC LIMIT ?4) \
-            WHERE server != ?2 UNION ALL \
-            SELECT id FROM (SELECT id, server FROM archived WHERE channel = ?1 AND ts > ?3 ORDER BY ts LIMIT ?4) \
-            WHERE server != ?2)";
         for ((channel, server), group) in self.groups {
             let most = SEARCHED + group.messages.len() as i64;
-            let mut select = connection.prepare_cached(nearby)?;
+            let mut select = connection.prepare_cached(NEARBY)?;
             let mut rows =
                 select.query(params![channel, server as i64, group.latest as i64, most])?;
             while let Some(row) = rows.next()? {
@@ -181,6 +183,7 @@ pub(crate) fn take_copies(
         for pair in take.query_map(values, |row| Ok([id_at(row, 0)?, id_at(row, 2)?]))? {
             ids.extend(pair?.into_iter().filter(|id| !range.contains(*id)));
         }
+        ids.extend(find_by_sender(connection, channel, deletion)?);
 
         for id in ids {
             let values = [channel, id.server as i64, id.number as i64];
@@ -192,6 +195,36 @@ pub(crate) fn take_copies(
                 copy.ts = deletion.ts;
                 copies.push(copy);
             }
+        }
+    }
+    Ok(copies)
+}
+
+/// The copies of deleted messages that this archive has never had. Only the sender's number identifies them.
+fn find_by_sender(
+    connection: &Connection,
+    channel: i64,
+    deletion: &Deletion,
+) -> Result<Vec<EntryId>, Trouble> {
+    let range = deletion.range;
+    let (server, low, high) = (range.server as i64, range.low as i64, range.high as i64);
+    let has_original =
+        "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq BETWEEN ? AND ?";
+    if deletion.sent.is_empty()
+        || connection
+            .prepare_cached(has_original)?
+            .exists([channel, server, low, high])?
+    {
+        return Ok(Vec::new());
+    }
+
+    let mut select = connection.prepare_cached(NEARBY)?;
+    let mut rows = select.query([channel, server, deletion.newest as i64, SEARCHED])?;
+    let mut copies = Vec::new();
+    while let Some(row) = rows.next()? {
+        let sent = row.get_ref(1)?.as_str().ok().and_then(Sent::parse);
+        if sent.is_some_and(|sent| deletion.sent.contains(&sent)) {
+            copies.push(id_at(row, 2)?);
         }
     }
     Ok(copies)

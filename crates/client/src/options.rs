@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use mles_common::link::Link;
-use mles_common::secret::Secret;
+use mles_common::secret::{Secret, could_be_secret};
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::client::{ClientConfig, Device, HistoryOptions, Position};
 use mles_sansio::internal::compose_query;
@@ -340,6 +340,13 @@ impl Options {
         let linked = link.trust().map_err(|why| Error::Invalid(why.to_owned()))?;
         if self.trust == Trust::System {
             self.trust = linked;
+        }
+
+        // The channel of a feed is a list.
+        if self.config.channel.split([',', '*']).any(could_be_secret) {
+            let why = "the channel's name looks like the secret of a private channel, which the server must not see: \
+                       use Options::private, or choose another name";
+            return Err(Error::Invalid(why.to_owned()));
         }
 
         let empty = "the key is empty: give the server's key, or none";

@@ -122,3 +122,18 @@ fn a_panic_of_the_thread_ends_the_client_with_an_error() {
     );
     assert!(matches!(block_on(client.close()), Err(Error::System(_))));
 }
+
+/// D2.2
+#[test]
+fn a_secret_is_never_sent_as_a_channel() {
+    let secret = crate::Secret::generate().unwrap().reveal();
+    let link = format!("https://localhost:1/#channel={secret}");
+    let client = Client::start(&link, Options::from_link(&link, "u").unwrap());
+    let feed = crate::feed::Feed::start(&link, Options::feed(&format!("a,{secret}"), 1));
+    for error in [client.unwrap_err(), feed.unwrap_err()] {
+        assert!(
+            error.to_string().contains("looks like the secret"),
+            "{error}"
+        );
+    }
+}

@@ -113,6 +113,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
         ));
     }
     let mut channels = parse_channels(&given.channel).map_err(error)?;
+    if !given.remove {
+        invite::refuse_secrets(&channels).map_err(error)?;
+    }
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
     let from = given.from.map(|text| invite::from(unquoted(&text), now));

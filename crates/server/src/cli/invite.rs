@@ -10,7 +10,7 @@ use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text::unquoted;
 use mles_common::link::{Link, visible};
-use mles_common::secret::could_be_private;
+use mles_common::secret::{could_be_private, could_be_secret};
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rights, Rule};
 
@@ -230,6 +230,7 @@ impl Invite {
             (true, true) | (false, false) => Rights::ReadWrite,
         };
         let channels = parse_channels(&self.channel)?;
+        refuse_secrets(&channels)?;
         let own_name = (!self.free_names).then(|| who.to_string());
         let name = self.name.as_deref().map(unquoted).map(visible).or(own_name);
         if let Some(fault) = name.as_deref().and_then(chat::fault) {
@@ -278,6 +279,19 @@ pub(super) fn parse_channels(lists: &[String]) -> Result<Vec<Channels>, &'static
         }),
     });
     channels.collect()
+}
+
+/// A secret must not reach the key file or a link's channel.
+pub(super) fn refuse_secrets(channels: &[Channels]) -> Result<(), &'static str> {
+    let is_secret =
+        |pattern: &Channels| matches!(pattern, Channels::One(name) if could_be_secret(name));
+    match channels.iter().any(is_secret) {
+        true => Err(
+            "--channel: this looks like the secret of a private channel, which the server must not see: give the \
+             channel's name on the server, which mles secret prints",
+        ),
+        false => Ok(()),
+    }
 }
 
 /// The time that `--from` names, in microseconds since 1970.

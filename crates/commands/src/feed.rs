@@ -135,16 +135,28 @@ impl<W: Write> Printer<W> {
                 Format::Lines,
             ) => {
                 let payload = &message.frame.payload;
-                write!(self.out, "{}: ", show::one_line(channel))?;
-                match self.is_terminal {
-                    true => write!(self.out, "{}", show::indented(&show::text(payload)))?,
-                    false => self.out.write_all(payload)?,
+                let label = format!("{}: ", show::one_line(channel));
+                if self.is_terminal {
+                    let line = label + &show::text(payload);
+                    return writeln!(self.out, "{}", show::wrapped(&line, columns()));
                 }
+                self.out.write_all(label.as_bytes())?;
+                self.out.write_all(payload)?;
                 writeln!(self.out)
             }
             (Update::Deleted { .. } | Update::Status(_) | _, _) => Ok(()),
         }
     }
+}
+
+/// The current width of the terminal. A serial line reports none.
+fn columns() -> usize {
+    let size = rustix::termios::tcgetwinsize(io::stdout());
+    size.ok()
+        .map(|size| size.ws_col)
+        .filter(|columns| *columns > 0)
+        .unwrap_or(80)
+        .into()
 }
 
 /// The line that `/mles/LIST/feed` has for an update (Z4.1).

@@ -9,6 +9,7 @@ pub(crate) use mles_server::internal::terminal::{escape_controls, one_line};
 pub(crate) use mles_server::internal::without_sequence;
 
 use mles_server::internal::spell;
+use unicode_width::UnicodeWidthChar;
 
 /// A member's name with its invisible characters as escape codes, so that it cannot pass for another name.
 pub(crate) fn name(name: &str) -> String {
@@ -36,6 +37,29 @@ pub(crate) fn text(payload: &[u8]) -> String {
 /// Indents the further lines of a text, so that they cannot look like another message.
 pub(crate) fn indented(text: &str) -> String {
     text.replace('\n', "\n  ")
+}
+
+/// Breaks the lines that a terminal of this width would wrap, and indents all further lines. Otherwise a sender could
+/// imitate the start of another message.
+pub(crate) fn wrapped(text: &str, columns: usize) -> String {
+    let (mut lines, mut column) = (String::new(), 0);
+    for c in text.replace('\t', "    ").chars() {
+        // A variation selector widens the character before it.
+        let width = if c == '\u{fe0f}' {
+            1
+        } else {
+            c.width().unwrap_or(0)
+        };
+        if c == '\n' || column + width > columns {
+            lines.push_str("\n  ");
+            column = 2;
+        }
+        if c != '\n' {
+            lines.push(c);
+            column += width;
+        }
+    }
+    lines
 }
 
 /// A message as a line of JSON. With `names`, a name in front of a text has its own field.
@@ -109,6 +133,17 @@ mod tests {
         assert_eq!(without_sequence(update), expected);
         assert_eq!(without_sequence("down (tags sid~a)"), "down");
         assert_eq!(without_sequence("down (tags a)"), "down (tags a)");
+    }
+
+    #[test]
+    fn only_the_first_line_starts_at_the_margin() {
+        assert_eq!(wrapped("a: 1\nb: 2", 8), "a: 1\n  b: 2");
+        assert_eq!(wrapped("a: 1    b: 2", 8), "a: 1    \n  b: 2");
+        assert_eq!(wrapped("a: 1\tb: 2", 8), "a: 1    \n  b: 2");
+        assert_eq!(
+            wrapped("a: \u{5bb6}\u{5bb6} b: 2", 8),
+            "a: \u{5bb6}\u{5bb6} \n  b: 2"
+        );
     }
 
     #[test]

@@ -208,7 +208,7 @@ fn remove(name: &str, settings: &Settings, server: Option<&Client>) -> Result<bo
     }
     say(
         "Unless that replica has become this server, erase its disk, which still contains the messages, the certificate \
-         and all users' keys. If you can't, replace the certificate, invite the other replicas again, and give each \
+         and all users' keys. If you can't, replace the certificate with its private key, invite the other replicas again, and give each \
          user a new key:",
     );
     say(&format!("    {}", hint::command("invite WHO --replace")));

@@ -166,7 +166,9 @@ impl Operator {
     fn reload_keys(&self, digest: &str) -> Result<(), String> {
         let keys = || self.meter.key_usage().ok_or("the server uses no key file");
         let (checks, deadline) = (keys()?.checks, Instant::now() + RELOAD_TIMEOUT);
-        self.watchers.reload_keys();
+        if !self.watchers.reload_keys() && keys()?.digest != digest {
+            return Err("the server has read its keys only once, at its start".to_owned());
+        }
         loop {
             let usage = keys()?;
             let why = if usage.digest == digest {

@@ -107,10 +107,11 @@ impl Watchers {
         }
     }
 
-    pub(crate) fn reload_keys(&self) {
-        if let Some(trigger) = &self.keys {
-            let _ = trigger.send(());
-        }
+    /// Returns false if no thread reads the key file again, as with a pipe.
+    pub(crate) fn reload_keys(&self) -> bool {
+        self.keys
+            .as_ref()
+            .is_some_and(|trigger| trigger.send(()).is_ok())
     }
 
     pub(crate) fn log_metrics(&self) {

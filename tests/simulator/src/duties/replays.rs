@@ -357,7 +357,12 @@ impl Monitor {
                     let entry = &entries[index];
                     // V7.6: each message of a run has its own text, so an equal one is a copy.
                     let is_message = !entry.is_announcement && !entry.frame.payload.is_empty();
-                    if is_message && entries[..index].iter().any(|it| it.frame == entry.frame) {
+                    let is_first_copy = |other: &super::channel::Entry| {
+                        other.frame == entry.frame
+                            && other.header.uid == entry.header.uid
+                            && other.header.origin != entry.header.origin
+                    };
+                    if is_message && entries[..index].iter().any(is_first_copy) {
                         continue;
                     }
                     let comes_later = |(own, frame): &(Conn, Frame)| {

@@ -203,7 +203,7 @@ fn play(from_proxy: bool, pieces: &[&[u8]], room: usize) -> (Vec<u8>, Vec<Event>
                             connections.execute_output(Output::Resume { conn, link: false });
                         }
                         Event::Closed { .. } | Event::Faulted { .. } => {
-                            let why = CloseReason::Answer.into();
+                            let why = CloseReason::Answer;
                             connections.execute_output(Output::Close { conn, why });
                         }
                         _ => continue,

@@ -215,7 +215,13 @@ impl Calendar {
         self.latest = self.latest.max(now.unix);
         self.shown = self.shown.max(now.unix);
         self.doubt.take_if(|doubt| !is_ahead(doubt.until, now));
-        self.unplaced.take_if(|date| !is_ahead(*date, now));
+        if self.unplaced.is_some_and(|date| !is_ahead(date, now)) {
+            // A clock that only runs up to the dates does not confirm them.
+            if !has_jumped {
+                (self.doubted, self.stored_at) = (self.doubted_dates(), None);
+            }
+            self.unplaced = None;
+        }
         let Some(trusted) = self.trusted.as_mut().filter(|_| elapsed > 0) else {
             return;
         };

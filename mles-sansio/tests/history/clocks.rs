@@ -264,7 +264,7 @@ fn doubted_dates_stay_hidden_after_a_restart() {
     let mut trusted = TrustedTime::at(server.world.now.unix);
     trusted.doubted = Some(DoubtedDates {
         since: START,
-        until: START + DAY + 7,
+        until: START + DAY + 8,
     });
     invite_guest(&mut server, START + 8);
     server.restore(record(A, 1, DAY + 7));
@@ -327,6 +327,12 @@ fn a_wrong_trusted_time_reveals_nothing_to_a_later_key() {
     set_forward.step(mles_sansio::Event::Timeout);
     let window = set_forward.node.window(set_forward.now, &caller("guest"));
     assert_eq!(window.unwrap().messages.len(), 1);
+
+    let mut run_up = server.world.clone();
+    run_up.advance(Duration::from_micros(2 * DAY));
+    run_up.step(mles_sansio::Event::Timeout);
+    let window = run_up.node.window(run_up.now, &caller("guest"));
+    assert_eq!(window.unwrap().messages.len(), 0);
 
     server.step(Input::TrustClock { floor: 0 });
     assert!(correction(&server).is_some());

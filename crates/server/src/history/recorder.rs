@@ -108,10 +108,12 @@ impl Recorder {
 
     /// Takes an entry that the node has emitted with [`Output::Store`](mles_sansio::Output::Store).
     /// An entry that the window does not admit reaches only the archive (M3.4, M3.8).
-    pub(crate) fn store(&mut self, channel: Name, record: Record, who: Option<Name>) {
+    pub(crate) fn store(&mut self, channel: Name, mut record: Record, who: Option<Name>) {
         let Some(writer) = &mut self.writer else {
             return;
         };
+        // The entry keeps its place in feeds, even if its date is corrected before the commit.
+        record.stamp = record.stamp.max(record.ts);
         let stored = Stored {
             channel,
             record,

@@ -44,12 +44,8 @@ pub(crate) fn indented(text: &str) -> String {
 pub(crate) fn wrapped(text: &str, columns: usize) -> String {
     let (mut lines, mut column) = (String::new(), 0);
     for c in text.replace('\t', "    ").chars() {
-        // A variation selector widens the character before it.
-        let width = if c == '\u{fe0f}' {
-            1
-        } else {
-            c.width().unwrap_or(0)
-        };
+        // Terminals give a column to some characters that have no width in Unicode.
+        let width = c.width().unwrap_or(0).max(1);
         if c == '\n' || column + width > columns {
             lines.push_str("\n  ");
             column = 2;
@@ -139,6 +135,7 @@ mod tests {
     fn only_the_first_line_starts_at_the_margin() {
         assert_eq!(wrapped("a: 1\nb: 2", 8), "a: 1\n  b: 2");
         assert_eq!(wrapped("a: 1    b: 2", 8), "a: 1    \n  b: 2");
+        assert_eq!(wrapped("a: \u{9be}b: 2", 4), "a: \u{9be}\n  b:\n   2");
         assert_eq!(wrapped("a: 1\tb: 2", 8), "a: 1    \n  b: 2");
         assert_eq!(
             wrapped("a: \u{5bb6}\u{5bb6} b: 2", 8),

@@ -5,13 +5,16 @@
 //!
 //! # Deletion
 //!
-//! `Some(Archive::default())` is enough for deletion. A client deletes a message with
-//! [`Input::Delete`], and the operator with [`Input::Erase`]. The node removes the message from its
-//! history, tells the members, and emits [`Output::Deleted`]. Remove the matching messages from your
-//! store, and store the [`Deletion`] itself. Otherwise a peer could bring the messages back.
+//! `Some(Archive::default())` is enough for deletion. A client's request reaches your runtime beside
+//! its session, for example over HTTP. Pass it to the node with [`Input::Delete`], and the operator's
+//! request with [`Input::Erase`]. The node removes the message from its history, tells the members
+//! that have asked for `notices`, and emits [`Output::Deleted`]. Remove the matching messages
+//! from your store, and store the [`Deletion`] itself. Otherwise a peer could bring the messages back.
 //!
 //! After a restart, pass the stored deletions to the new node, then the messages, and then the
-//! [losses](crate::Node::losses).
+//! [losses](crate::Node::losses). To compact a store, replace its content with
+//! [`Node::deletions`](crate::Node::deletions), [`Node::records_after`](crate::Node::records_after)
+//! and those losses. All three lists are bounded.
 //!
 //! ```
 //! use mles_sansio::history::{self, Archive, Deletion};
@@ -176,13 +179,15 @@ pub enum Input {
     /// Any channel may have lost messages, for example because the store was damaged (V2.5).
     #[doc(hidden)]
     RestoreGeneralLoss(GeneralLoss),
-    /// Deletes a message if the caller may do so (V3.2). The answer is [`Output::Answer`].
+    /// Deletes a message if the caller is a moderator or the author (V3.2). The author has the
+    /// `token`, or a key that is bound to the message's uid. An equal name is not enough. The answer
+    /// is [`Output::Answer`].
     Delete {
         /// The client.
         caller: Caller,
-        /// The message, from the window or the archive. The node ignores its payload.
+        /// The message, from the window or from your store. The node ignores its payload.
         message: Box<Record>,
-        /// The token of the session that has sent the message.
+        /// The secret that the sending session had in the field `entries` of its header.
         token: Option<String>,
     },
     /// Deletes messages for the operator. The range must contain only numbers that this server has

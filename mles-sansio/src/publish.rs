@@ -36,9 +36,9 @@ pub struct Caller {
     pub channel: Name,
     /// What it has sent as its key.
     pub key: Option<Key>,
-    /// The name that it asks for. The node announces it with a message (Q3.3).
+    /// The uid of its messages, which the node announces to the members (Q3.3).
     pub name: Option<Name>,
-    /// Its name, unless the key is bound to one.
+    /// The uid if `name` is missing and the key is bound to no name, such as an HTTP user name.
     pub user: Option<Name>,
     /// Its address, for [send rates and blocks](crate::control).
     pub source: Source,
@@ -72,7 +72,7 @@ impl Upload {
     }
 }
 
-/// What has become of an [`Upload`].
+/// What has become of a message that a member sends beside its session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 #[doc(hidden)]

@@ -13,7 +13,7 @@ use mles_sansio::history::{
     self, Deletion, Fetch, Fetched, MemoryRows, Progress, Retention, Retentions,
 };
 use mles_sansio::silence::Expectations;
-use mles_sansio::{Config, ConnId, Event, Frame, Input, Notice, Output, PeerId, Role, Seed, push};
+use mles_sansio::{Config, ConnId, Event, Frame, Input, Output, PeerId, Role, Seed, push};
 
 use crate::common::{self, World, open, opened};
 use crate::links::frames::NONCES;
@@ -376,16 +376,12 @@ fn a_node_emits_only_the_outputs_of_its_features() {
 
 /// Z1.3
 #[test]
-fn a_refusal_without_rules_keeps_its_reason_and_its_notice() {
+fn a_refusal_without_rules_is_one_close_with_its_reason() {
     let mut world = World::new(Config::default());
     let header = r#"{"uid":"mara","channel":"shed.*","feed":true,"watch":1}"#;
     world.step(open(1));
     let outputs = world.step(common::text(1, header));
-    let [
-        Output::Notice(Notice::Violated { .. }),
-        Output::Close { why, .. },
-    ] = &outputs[..]
-    else {
+    let [Output::Close { why, .. }] = &outputs[..] else {
         panic!("{outputs:?}");
     };
     assert_eq!(why.reason(), Denial::NoList.reason());

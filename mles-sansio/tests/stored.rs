@@ -69,7 +69,7 @@ fn changes_between_steps_hide_nothing() {
 
 /// S2.3, S2.5: a file may open late, when the node has later messages of the same origin.
 #[test]
-fn older_entries_are_rerecords_after_hours_with_a_steady_clock() {
+fn older_entries_are_restored_after_hours_with_a_steady_clock() {
     let mut world = World::new(Config::default());
     let date = world.now.unix;
     world.advance(Duration::from_secs(2 * 60 * 60));

@@ -111,7 +111,7 @@ pub enum Output {
         /// Identifies this request.
         dial: DialId,
     },
-    /// Store an accepted message durably, so that [`Input::Restore`](crate::Input::Restore) can
+    /// Store a message or an announcement, so that [`Input::Restore`](crate::Input::Restore) can
     /// bring it back after a restart. The node emits this only with
     /// [`Config::store_history`](crate::Config::store_history). Skip messages that the history
     /// [does not admit](crate::Config::history_admits).

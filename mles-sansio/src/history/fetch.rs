@@ -34,7 +34,7 @@ pub(crate) enum Purpose {
 }
 
 /// A request for the next messages that a client or a peer lacks, for the messages of an evicted
-/// window, or for a [`Survey`].
+/// window, or for the highest numbers of a channel.
 ///
 /// The answer has the oldest messages that are not older than `start` and that `since` does not
 /// cover. They are in history order, except that the numbers of each server must rise.
@@ -64,7 +64,7 @@ pub struct Fetch {
     /// The messages that the client lacks and the window has lost. If the archive is on another
     /// server, the answer may end with [`Progress::End`] only if that server has received them.
     pub losses: Vec<Loss>,
-    /// Limit on the cost of the answer. It is [`FETCH_BYTES`], and a runtime may lower it.
+    /// Limit on the cost of the answer. It is 256 KiB, and a runtime may lower it.
     pub bytes: u64,
     /// The time that the request has spent behind others. A runtime should deduct it from its wait
     /// for unwritten messages, so that the waits of a queue do not add up.
@@ -153,7 +153,7 @@ pub struct Fetched {
     pub id: FetchId,
     /// The request's `start`, after `last` has raised it.
     pub start: u64,
-    /// Up to [`FETCH_BYTES`], or one message.
+    /// Up to 256 KiB, or one message.
     pub messages: Vec<Archived>,
     /// Whether the archive lacks messages that the request asks for, in this answer or a later one.
     pub has_hole: bool,

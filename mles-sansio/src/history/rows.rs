@@ -241,7 +241,7 @@ pub struct MemoryRows {
     pub holes: Vec<Hole>,
     /// See [`Rows::created`].
     pub created: u64,
-    /// See [`Rows::tombstones`]. They are sorted.
+    /// The records of deleted messages, sorted.
     pub tombstones: Vec<Tombstone>,
 }
 

@@ -217,7 +217,7 @@ impl Node {
     }
 
     /// What the windows of all channels have lost. A store that drops evicted messages keeps this
-    /// instead, for [`Input::RestoreLoss`].
+    /// instead, for [`Input::RestoreLoss`]. A channel has at most 257 losses.
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let channels = self.cx.channels.iter_from(GroupId(0));
         let forgotten = self

@@ -154,7 +154,7 @@ impl Node {
         removed
     }
 
-    /// The log of deletions, oldest first. A store that has lost its copy writes it again.
+    /// The log of deletions, oldest first. It holds 4 MiB, which is about 45,000 records (V3.7).
     pub fn deletions(&self) -> impl Iterator<Item = &Deletion> {
         self.cx.deletions.since(0).map(|(_, deletion, _)| deletion)
     }

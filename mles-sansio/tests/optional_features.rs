@@ -171,6 +171,7 @@ struct Run {
     /// Both ends of the link have this id.
     link: u64,
     reached: BTreeSet<&'static [Feature]>,
+    has_corrected: bool,
 }
 
 impl Run {
@@ -284,6 +285,7 @@ impl Run {
                     self.seed
                 );
                 self.reached.insert(needed);
+                self.has_corrected |= matches!(output, Output::CorrectDates(_));
                 self.execute(side, output);
             }
         }
@@ -351,7 +353,7 @@ impl Run {
 
 #[test]
 fn a_node_emits_only_the_outputs_of_its_features() {
-    let mut reached = BTreeSet::new();
+    let (mut reached, mut has_corrected) = (BTreeSet::new(), false);
     for seed in 0..128 {
         let mut run = Run {
             seed,
@@ -361,17 +363,17 @@ fn a_node_emits_only_the_outputs_of_its_features() {
         run.step(0, Event::Timeout);
         (0..80).for_each(|_| run.act());
         reached.append(&mut run.reached);
+        has_corrected |= run.has_corrected;
     }
     for feature in OPTIONAL {
         assert!(
-            reached.contains(&[feature][..]),
+            reached
+                .iter()
+                .any(|needed| needed[..].first() == Some(&feature)),
             "no run has used {feature:?}"
         );
     }
-    assert!(
-        reached.contains(&[Store, History][..]),
-        "no run has corrected a date"
-    );
+    assert!(has_corrected, "no run has corrected a date");
 }
 
 /// Z1.3

@@ -123,7 +123,7 @@ pub enum Answer {
 }
 
 /// Every status but 101 and those of the web server.
-pub const STATUSES: [u16; 11] = [200, 204, 400, 404, 405, 408, 426, 429, 431, 503, 505];
+pub const STATUSES: [u16; 12] = [200, 204, 400, 403, 404, 405, 408, 426, 429, 431, 503, 505];
 
 /// Adds the `Date` header (RFC 9110 section 6.6.1). The other functions are deterministic.
 #[must_use]

@@ -76,6 +76,7 @@ impl World<'_> {
         let resumes = history.position.is_some();
         member.client = Some(Client::new(config, &seed).expect("the names are valid"));
         self.count(Rare::MemberResumesFromFile, resumes);
+        self.step_client(index, ClientInput::Timeout);
     }
 
     pub(super) fn quit_member(&mut self, index: usize) {

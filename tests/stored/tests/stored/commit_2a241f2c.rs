@@ -62,7 +62,9 @@ fn the_invitation_and_the_receipts_let_the_replica_continue(pair: &Pair) {
 
 fn the_stamps_let_readers_resume_without_a_gap(binary: &Binary) {
     let machine = Machine::with(binary, MAIN);
-    machine.write("mles.toml", "keep = 'family=forever'");
+    machine.write("mles.toml", "keep = 'family=forever'\nkeys = 'keys'");
+    let keys = format!("anna {ANNA} read+write *\npublic - read+write *\n");
+    machine.write("keys", keys);
     let server = machine.start_configured("");
     let feed = format!("/mles/family/feed?cursor={CURSOR_AFTER_ONE}");
     let payloads = column(&server, &feed, ANNA, "payload");

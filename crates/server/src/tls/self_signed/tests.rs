@@ -67,7 +67,7 @@ fn kept_and_renewed_in_time() {
     let names = fs::read_dir(&data).unwrap();
     let mut names: Vec<_> = names.map(|file| file.unwrap().file_name()).collect();
     names.sort();
-    assert_eq!(names, ["local-before.pem", "local.pem"]);
+    assert_eq!(names, ["certificate.lock", "local-before.pem", "local.pem"]);
 }
 
 #[test]
@@ -296,7 +296,7 @@ fn in_memory_where_it_cannot_be_kept() {
         origin,
         Origin::InMemory(format!("it can't be kept in '{}': {cause}", path.display()))
     );
-    assert_eq!(fs::read_dir(&data).unwrap().count(), 1);
+    assert_eq!(fs::read_dir(&data).unwrap().count(), 2, "with the lock");
 }
 
 #[test]
@@ -309,7 +309,8 @@ fn servers_that_start_at_once_share_one_certificate() {
     let (kept, origin) = get(dir.path(), 0, "host");
     assert_eq!(origin, Origin::Kept(dir.path().join("local.pem")));
     assert!(shown.iter().all(|shown| *shown == kept));
-    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
+    let files = fs::read_dir(dir.path()).unwrap();
+    assert_eq!(files.count(), 2, "the certificate and the lock");
 }
 
 #[test]

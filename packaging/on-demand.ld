@@ -5,7 +5,7 @@ SECTIONS {
     .text.on_demand : {
         /* Commands and clients. */
         *(.text.*mles_commands* .text.*rustyline* .text.*mles_client* .text.*mles_sansio6client*)
-        *(.text.*mles_server3cli*3run* .text.*mles_server3cli7control* .text.*mles_server7control*)
+        *(.text.*mles_server7operate7control* .text.*mles_server3run5check*)
         *(.text.*mles_server6backup* .text.*mles_server7history8contents*)
         /* Optional features. */
         *(.text.*mles_backbone* .text.*mles_server8backbone*)

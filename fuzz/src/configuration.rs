@@ -3,7 +3,7 @@
 use arbitrary::{Arbitrary, Unstructured};
 use mles_common::io::migration::convert;
 use mles_common::io::text::decode;
-use mles_server::config::Settings;
+use mles_server::settings::Settings;
 
 use crate::memory_file;
 use crate::node::{List, one_of};
@@ -155,7 +155,7 @@ impl Run {
         let (_file, path) = memory_file::create(&text);
         let load = || {
             let words = ["mles", "--config", &path].map(Into::into).into_iter();
-            Settings::load(words, &|_| None, &|_| Vec::new())
+            Settings::load(words, &|_| None)
         };
         let loaded = load();
         assert_eq!(loaded, load(), "the same file has the same settings");

@@ -5,7 +5,9 @@ use std::sync::LazyLock;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_common::io::address::Address;
-use mles_server::config::{PEERS_MAX, Peering, Settings};
+use mles_server::config::table::PEERS_MAX;
+use mles_server::peers::config::Peering;
+use mles_server::settings::Settings;
 use mles_server::peers::fetch;
 use mles_server::peers::list::{MAX_LIST, PeerList, PeerSource};
 
@@ -70,7 +72,7 @@ fn host_port(port: u8) -> u16 {
 static PEERING: LazyLock<Peering> = LazyLock::new(|| {
     let line = "mles --port 0 --open-peering --peers-url https://lists.example/peers";
     let words = line.split(' ').map(Into::into);
-    let settings = Settings::load(words, &|_| None, &|_| Vec::new());
+    let settings = Settings::load(words, &|_| None);
     settings.expect("a configuration").config.peering
 });
 

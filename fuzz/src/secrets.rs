@@ -11,7 +11,7 @@ use mles_sansio::internal::{compose_query, described_name};
 use mles_sansio::{
     Config, ConnId, Event, Frame, Input, Key, Kind, Node, Now, Output, Role, Seed, Source,
 };
-use mles_server::internal::fuzz;
+use mles_server::fuzz;
 use serde_json::Value;
 
 use crate::memory_file;

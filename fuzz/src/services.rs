@@ -2,7 +2,7 @@
 
 use mles_connection::admission::proxies::Proxies;
 use mles_connection::http::parse_head;
-use mles_server::internal::fuzz;
+use mles_server::fuzz;
 
 use crate::memory_file;
 use crate::parsers::{Check, Parsers};

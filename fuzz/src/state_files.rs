@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use mles_common::tls::pem::Pem;
 use mles_sansio::client::Position;
 use mles_sansio::history::Deletion;
-use mles_server::internal::fuzz;
+use mles_server::fuzz;
 
 use crate::memory_file;
 use crate::parsers::{Check, Parsers, round_trip};

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use mles_common::internal::Vital;
 use mles_common::io::clock::Clock;
 use mles_connection::admission::Accepted;
-use mles_server::config::Settings;
-use mles_server::program::logging;
+use mles_server::base::logging;
+use mles_server::settings::Settings;
 use mles_server::web::SENDING_INTERVAL;
 use mles_server::{Inbox, Running, Server, Stop};
 use smol::Task;
@@ -39,9 +39,9 @@ impl Started {
     /// The calling thread becomes the node's thread.
     pub(crate) fn new(server: Server) -> Result<Self, String> {
         let (context, incoming) = (server.context.clone(), server.incoming_budget());
-        let own = Worker::new(0, server.config(), context, incoming)?;
+        let own = Worker::new(0, server.settings(), context, incoming)?;
         own.io.connections().set_stop_timeout(server.stop_timeout());
-        let others = (1..server.config().io_threads()).map(|thread| spawn(thread, &server));
+        let others = (1..server.settings().io_threads()).map(|thread| spawn(thread, &server));
         let others: Handovers = others.collect::<Result<_, _>>()?;
         let admission = server.context.admission.clone();
         let inbox = Inbox::default();
@@ -90,7 +90,7 @@ impl Started {
 fn spawn(thread: u8, server: &Server) -> Result<Arc<Handover<Accepted>>, String> {
     let handover = Arc::new(Handover::default());
     let node = handover.clone();
-    let (config, context) = (server.config().clone(), server.context.clone());
+    let (config, context) = (server.settings().clone(), server.context.clone());
     let (incoming, stop_timeout) = (server.incoming_budget(), server.stop_timeout());
     let body = move || {
         let _exit = OnDrop(exit);

@@ -11,7 +11,7 @@ use mles_connection::incoming::IncomingBudget;
 use mles_connection::pending::{Pending, Progress};
 use mles_connection::transport::Tls;
 use mles_sansio::ConnId;
-use mles_server::config::Config;
+use mles_server::settings::Settings;
 use mles_server::{AcceptContext, Arrival};
 use smol::LocalExecutor;
 
@@ -36,7 +36,7 @@ impl Worker {
     /// The system has no file descriptors left.
     pub(crate) fn new(
         thread: u8,
-        config: &Config,
+        config: &Settings,
         context: AcceptContext,
         incoming: IncomingBudget,
     ) -> Result<Rc<Self>, String> {

@@ -2,7 +2,7 @@
 
 use mles_connection::connections::Connections;
 use mles_server::Server;
-use mles_server::config::Settings;
+use mles_server::settings::Settings;
 use mles_server::web::SENDING_INTERVAL;
 
 use crate::handshakes::Handshakes;
@@ -15,9 +15,9 @@ use crate::main_loop::MainLoop;
 /// One line that says what to do. Nothing is served then.
 pub(crate) fn run(mut settings: Settings) -> Result<(), String> {
     // One thread has all sessions, whatever those for handshakes are.
-    settings.config.threads = Some(1);
+    settings.threads = Some(1);
     let server = Server::new(settings)?;
-    let mut connections = Connections::new(0, &**server.config());
+    let mut connections = Connections::new(0, &**server.settings());
     connections.share_budget(server.incoming_budget());
     connections.set_stop_timeout(server.stop_timeout());
     let main_loop = MainLoop::new(connections, server.context.admission.clone());

@@ -1,203 +1,192 @@
-//! `mles history`: what a server's history file has.
+//! The command line of `mles history`, which looks into the file of `--history-file`.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::os::fd::AsFd;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use mles_connection::internal::{Layout, Line};
-use mles_connection::json::time;
-use mles_sansio::Record;
-use mles_sansio::header::announces;
-use mles_server::config::{HistoryCommand, HistoryTask};
-use mles_server::history::contents::{ChannelSummary, channels};
-use mles_server::internal::{back_up, check, export, forget};
-use unicode_normalization::{UnicodeNormalization, is_nfc};
+use clap::Parser;
+use mles_common::io::file::mistyped;
+use mles_server::backup::{medium, stall};
+use mles_server::base::installation::owner;
+use mles_server::base::user::User;
+use mles_server::base::variables::Env;
+use mles_server::config::Exit;
 
-use crate::progress::{self, with_progress};
-use crate::{after_write, say};
-use mles_server::internal::spell;
+use crate::shared::installation::Installation;
+use crate::shared::{Arguments, Failure, arguments};
 
-const OPENING: &str = "Opening the file";
+#[cfg(feature = "history")]
+mod execute;
+#[cfg(feature = "history")]
+mod files;
 
-pub(crate) fn run(command: &HistoryCommand) -> Result<ExitCode, String> {
+/// What `mles history` does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct HistoryCommand {
+    /// The file.
+    pub(crate) file: PathBuf,
+    /// What to do with it.
+    pub(crate) task: HistoryTask,
+}
+
+/// What to do with the file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum HistoryTask {
+    /// List the channels.
+    List,
+    /// Print the messages of this channel.
+    Export(String),
+    /// Save the photos and files of a channel in a directory.
+    SaveFiles {
+        /// The channel.
+        channel: String,
+        /// The directory.
+        folder: PathBuf,
+    },
+    /// Verify the file.
+    Check,
+    /// Delete this channel.
+    Forget(String),
+    /// Copy the file to this one.
+    BackUp(PathBuf),
+}
+
+/// List, export, delete, back up or verify stored channels.
+///
+/// Without an option, this command lists the channels. Invisible characters in channel names appear
+/// as codes, such as \u{200b}. The options accept these codes.
+///
+/// You can use this command while the server is running. However, the server keeps the messages of
+/// a deleted channel in memory until you restart it. The same applies to its peers.
+#[derive(Parser)]
+#[command(name = "mles history", verbatim_doc_comment)]
+pub(super) struct History {
+    /// The server's history file (--history-file). [default: the file in the server's settings]
+    #[arg(value_name = "FILE")]
+    file: Option<PathBuf>,
+
+    /// Print the messages of this channel, one JSON object per line.
+    #[arg(long, value_name = "CHANNEL", group = "task")]
+    export: Option<String>,
+
+    /// With --export: save the channel's photos and files in this directory instead. Existing files
+    /// are never replaced, so you can repeat the command to add new files.
+    #[arg(long, value_name = "DIR", requires = "export", conflicts_with_all = ["forget", "backup", "check"])]
+    files: Option<PathBuf>,
+
+    /// Delete the messages of this channel.
+    #[arg(long, value_name = "CHANNEL", group = "task")]
+    forget: Option<String>,
+
+    /// Copy the whole history to this new file, which only you can read. The copy gets this name
+    /// when it is complete and verified.
+    #[arg(long, value_name = "COPY", group = "task")]
+    backup: Option<PathBuf>,
+
+    /// Verify the file or backup, with every message and payload file. The exit status is 1 if
+    /// anything is damaged or missing.
+    #[arg(long, group = "task")]
+    check: bool,
+}
+
+pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryCommand, Exit> {
+    let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
+    if given.file.is_none()
+        && let Ok(installation) = Installation::find(None, env)
+    {
+        installation.require_access()?;
+    }
+
+    let file = given
+        .file
+        .or_else(|| Installation::read(None, env)?.1.history.file);
+    let missing = "give the history file, because no server's settings name one";
+    let file = file.ok_or_else(|| Exit::mistakes(&[missing.to_owned()]))?;
+
+    let backup = given.backup;
+    for path in [Some(&file), backup.as_ref(), given.files.as_ref()]
+        .into_iter()
+        .flatten()
+    {
+        if let Some(hint) = mistyped(path).filter(|_| !path.exists()) {
+            return Err(Exit::mistakes(&[format!("'{}': {hint}", path.display())]));
+        }
+    }
+    let export = given.export.map(|channel| match given.files {
+        Some(folder) => HistoryTask::SaveFiles { channel, folder },
+        None => HistoryTask::Export(channel),
+    });
+    let task = export.or(given.forget.map(HistoryTask::Forget));
+    let task = task.or(backup.map(HistoryTask::BackUp));
+    let task = task.or(given.check.then_some(HistoryTask::Check));
+    let task = task.unwrap_or(HistoryTask::List);
+    Ok(HistoryCommand { file, task })
+}
+
+/// Root works in a server's history file as the server's user. Outside a server's folders, it works
+/// in its own copies as itself.
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    let command = &load(args, env)?;
     let HistoryCommand { file, task } = command;
-    check_file(file)?;
-    let mut stdout = BufWriter::new(io::stdout().lock());
-    let mut written = Ok(());
-    match task {
-        HistoryTask::Check => written = writeln!(stdout, "{}", verify(file)?),
-        HistoryTask::List => {
-            let channels = with_progress("Counting messages", |_| channels(file))?;
-            written = stdout.write_all(table(&channels).as_bytes());
-        }
-        HistoryTask::SaveFiles { channel, folder } => {
-            return crate::history_files::run(file, &exported(file, channel)?, folder);
-        }
-        HistoryTask::Export(channel) => {
-            let channel = &exported(file, channel)?;
-            let mut print = || {
-                export(file, channel, |record| {
-                    written = stdout.write_all(line(channel, record).as_bytes());
-                    written.is_ok()
-                })
-            };
-            // A pipe may lead to the same terminal.
-            match is_stdout_a_file() {
-                true => with_progress("Exporting messages", |_| print())?,
-                false => print()?,
-            }
-        }
-        HistoryTask::BackUp(copy) => {
-            for warning in with_progress(OPENING, |report| back_up(file, copy, report))? {
-                say(&format!("warning: {warning}"));
-            }
-            if progress::is_shown() {
-                say(&format!("wrote and verified '{}'", copy.display()));
-            }
-        }
-        HistoryTask::Forget(channel) => {
-            let channel = &listed(file, channel)?;
-            // If a guess were enough, repeating the command could delete a second channel.
-            if let Some(other) = composed(file, channel)? {
-                let (file, [channel, other]) =
-                    (file.display(), [channel, &other].map(|it| spell(it)));
-                return Err(format!(
-                    "'{file}' has no channel '{channel}' with combining accents: to delete '{other}', copy its name from this message"
-                ));
-            }
-            let forgotten = with_progress(OPENING, |report| forget(file, channel, report))?;
-            let (messages, channel) = (forgotten.messages, spell(channel));
-            say(&format!("deleted {messages} messages of '{channel}'"));
-            if forgotten.server_runs {
-                say(
-                    "the running server still has these messages in memory: restart it to remove them",
-                );
-            }
-        }
+    let owner = owner::of_path(file)?;
+    let opened = medium::open_without_links(&owner.resolve(file).path);
+    let is_roots = opened
+        .and_then(|file| file.metadata())
+        .is_ok_and(|file| file.uid() == 0);
+    if let HistoryTask::BackUp(_) = task {
+        stall::exit_if_stalled()?;
     }
-    let written = written.and_then(|()| stdout.flush());
-    let failed = after_write(written).break_value();
-    failed.unwrap_or(Ok(ExitCode::SUCCESS))
+    let is_own_copy = is_roots && owner::of_usual_server(file)? == User::CALLER;
+    let user = if is_own_copy { User::CALLER } else { owner };
+    Ok(user.act(|| execute::run(command))?)
 }
 
-/// Returns the summary of an intact file. Otherwise it prints the problems, and fails.
-fn verify(file: &Path) -> Result<String, String> {
-    let checked = with_progress(OPENING, |report| check(file, report))?;
-    if let Some(warning) = checked.warning() {
-        say(&format!("warning: {warning}"));
+#[cfg(not(feature = "history"))]
+mod execute {
+    pub(super) fn run(_: &super::HistoryCommand) -> Result<super::ExitCode, String> {
+        Err("this program was built without SQLite: build it with the feature history".to_owned())
     }
-    let problems = &checked.problems;
-    problems.iter().for_each(|problem| say(problem));
-    let file = file.display();
-    match problems.is_empty() {
-        true => Ok(format!("'{file}' is intact ({}).", checked.summary())),
-        false => Err(format!("'{file}' is damaged or incomplete")),
-    }
-}
-
-fn is_stdout_a_file() -> bool {
-    let stdout = io::stdout().as_fd().try_clone_to_owned();
-    stdout
-        .and_then(|stdout| File::from(stdout).metadata())
-        .is_ok_and(|found| found.is_file())
-}
-
-/// SQLite reports a missing file or a directory without naming the cause.
-fn check_file(file: &Path) -> Result<(), String> {
-    let shown = file.display();
-    match file.metadata() {
-        Ok(found) if found.is_dir() => Err(format!(
-            "'{shown}' is a directory: give the history file, such as '{}'",
-            file.join("history.db").display()
-        )),
-        Ok(_) => Ok(()),
-        Err(error) => Err(format!("'{shown}': {error}")),
-    }
-}
-
-/// The stored channel that the user means by this name.
-fn exported(file: &Path, name: &str) -> Result<String, String> {
-    let channel = listed(file, name)?;
-    Ok(composed(file, &channel)?.unwrap_or(channel))
-}
-
-/// The name with composed accents, as clients send it, if the file has only that form of the name.
-fn composed(file: &Path, name: &str) -> Result<Option<String>, String> {
-    if is_nfc(name) {
-        return Ok(None);
-    }
-    let (channels, composed) = (channels(file)?, name.nfc().collect::<String>());
-    let has = |name: &str| channels.iter().any(|channel| channel.name == name);
-    Ok((!has(name) && has(&composed)).then_some(composed))
-}
-
-/// The channel that the list shows with this name, or else the name itself.
-fn listed(file: &Path, name: &str) -> Result<String, String> {
-    if !name.contains('\\') {
-        return Ok(name.to_owned());
-    }
-    let mut names = channels(file)?.into_iter().map(|channel| channel.name);
-    let listed = names.find(|channel| spell(channel) == name);
-    Ok(listed.unwrap_or_else(|| name.to_owned()))
-}
-
-/// The channels in columns, the name last because it may be long.
-fn table(channels: &[ChannelSummary]) -> String {
-    let mut text = format!(
-        "{:>9} {:>12}  {:20}  CHANNEL\n",
-        "MESSAGES", "BYTES", "LATEST"
-    );
-    for channel in channels {
-        let name = spell(&channel.name);
-        let (messages, bytes) = (channel.messages, channel.bytes);
-        let latest = time(channel.latest);
-        text += &format!("{messages:>9} {bytes:>12}  {latest:19.19}Z  {name}\n");
-    }
-    text
-}
-
-/// A message as a line of JSON.
-fn line(channel: &str, record: &Record) -> String {
-    let mut line = Line::of_record(Layout::Export, record);
-    line.channel = Some(channel);
-    // The `sent` of a join identifies a device for notifications, not a message.
-    if announces(&record.frame, &record.uid, channel) {
-        line.sent = None;
-    }
-    line.compose(&record.frame.payload)
 }
 
 #[cfg(test)]
 mod tests {
-    use mles_sansio::header::announcement;
-    use mles_sansio::{Entry, Frame, NodeId, Sent};
-
     use super::*;
 
+    fn load(line: &str) -> Result<HistoryCommand, Exit> {
+        super::load(crate::table::arguments_of(line), &|_| None)
+    }
+
     #[test]
-    fn an_export_omits_the_device_tag_of_a_join() {
-        let has_sent = |frame| {
-            let entry = Entry {
-                origin: NodeId(1),
-                seq: 1,
-                ts: 1,
-                uid: "ann".into(),
-                frame,
-            };
-            let sent = Sent::parse("00000000000000ab.3");
-            line(
-                "c",
-                &Record {
-                    entry,
-                    sent,
-                    stamp: 0,
-                },
-            )
-            .contains("sent")
+    fn tasks() {
+        let expected = |task| {
+            let file = "h.db".into();
+            Ok(HistoryCommand { file, task })
         };
-        assert!(has_sent(Frame::text("hi")));
-        assert!(!has_sent(announcement("ann", "c")));
+        assert_eq!(load("mles history h.db"), expected(HistoryTask::List));
+        let export = HistoryTask::Export("room".to_owned());
+        assert_eq!(load("mles history h.db --export room"), expected(export));
+        let forget = HistoryTask::Forget("room".to_owned());
+        assert_eq!(load("mles history --forget room h.db"), expected(forget));
+        let name = "-heDzAAAAAAAAAAAAAAAAA";
+        let export = HistoryTask::Export(name.to_owned());
+        assert_eq!(
+            load(&format!("mles history h.db --export {name}")),
+            expected(export)
+        );
+        let forget = HistoryTask::Forget(name.to_owned());
+        assert_eq!(
+            load(&format!("mles history --forget {name} h.db")),
+            expected(forget)
+        );
+        let copy = HistoryTask::BackUp("copy.db".into());
+        assert_eq!(load("mles history h.db --backup copy.db"), expected(copy));
+        for wrong in ["", " h.db --export a --forget b"] {
+            assert_eq!(load(&format!("mles history{wrong}")).unwrap_err().code, 2);
+        }
+        // A shell leaves the second one as it is.
+        for wrong in ["~/h.db", "h.db --backup=~/copy.db"] {
+            let exit = load(&format!("mles history {wrong}")).unwrap_err();
+            assert!(exit.stderr.contains("write the home directory in full"));
+        }
     }
 }

@@ -1,296 +1,60 @@
-//! The messages that `pub` sends, from its arguments or from stdin.
+//! `mles messages`.
 
-use std::io::{self, IsTerminal, Read};
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
-use std::string::FromUtf8Error;
+use std::process::ExitCode;
 
-use mles_client::Options;
-use mles_common::chat;
-use mles_common::io::text::refuse_utf16;
-use mles_sansio::alert::Fields;
-use mles_sansio::{Frame, Name};
-use mles_server::config::{CommandConfig, Publication, PublishInput};
+use clap::Parser;
+use mles_server::base::variables::Env;
+use mles_server::config::Exit;
+use mles_server::operate::control::{Client, MessageFilter};
 
-use crate::input::unreadable;
-use crate::say;
+use crate::control::lists;
+use crate::shared::control::Common;
+use crate::shared::filter_names::name;
+use crate::shared::{Arguments, Failure, control};
 
-/// Prepares the options, and returns the content of the message unless each line of stdin is one.
+/// List a channel's latest messages, and the keys that sent them.
 ///
-/// # Errors
-/// One line: the message can't be read.
-pub(crate) fn prepare(
-    options: &mut Options,
-    source: &PublishInput,
-) -> Result<Option<Vec<u8>>, String> {
-    // Confirms messages quickly: a pipe may have any number of lines.
-    options.config.checkpoint = true;
-    let payload = match source {
-        PublishInput::Message(text) => text.as_bytes().to_vec(),
-        PublishInput::File(file) => file.read(u64::MAX)?,
-        PublishInput::Stdin => {
-            if io::stdin().is_terminal() {
-                say("mles: type the message, and end it with Ctrl-D at the beginning of a line");
-            }
-            let mut content = Vec::new();
-            io::stdin().read_to_end(&mut content).map_err(unreadable)?;
-            if content.is_empty() {
-                return Err("stdin is empty: give -m '' to send an empty message".to_owned());
-            }
-            content
-        }
-        PublishInput::Lines => return Ok(None),
-    };
-    Ok(Some(payload))
+/// WHO is empty for a message that was sent without a key, or to another server.
+#[derive(Parser)]
+#[command(name = "mles messages", verbatim_doc_comment)]
+pub(super) struct Messages {
+    /// Select messages that were sent with a key of WHO (the first column of the key file).
+    #[arg(value_name = "WHO")]
+    who: Option<String>,
+
+    /// Select messages that were sent under this name. Codes such as \u{200b} are accepted.
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+
+    /// The channel whose messages are listed.
+    #[arg(short, long, value_name = "CHANNEL", required = true)]
+    channel: Option<String>,
+
+    /// The number of messages, at most 1000.
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    last: u16,
+
+    #[command(flatten)]
+    common: Common,
 }
 
-/// Makes the message from the content that [`prepare`] has read.
-///
-/// # Errors
-/// One line: the text is not UTF-8, or the file's name is invalid.
-pub(crate) fn compose(
-    config: &CommandConfig,
-    task: &Publication,
-    sender: &Name,
-    payload: Vec<u8>,
-) -> Result<Frame, String> {
-    let form = MessageFormat::new(sender, task, &config.fields);
-    let (filename, caption) = (config.filename.as_deref(), config.caption.as_deref());
-    let sender = Some(&**sender).filter(|name| chat::is_usable(name));
-    let has_caption = caption.is_some() || !form.fields.is_empty();
-    let full_caption =
-        has_caption.then(|| form.fields.compose_caption(caption.unwrap_or_default()));
-    let file = |name: &str, content| match &full_caption {
-        Some(caption) => chat::compose_captioned_file(sender, name, caption, content),
-        None => chat::compose_file(sender, name, content),
-    };
-    // An image, or a file with its name (spec/chat.md).
-    let attachment = |path: &Path, content: Vec<u8>| match chat::image(&content) {
-        Some(_) if !has_caption => Ok(chat::message(sender, content)),
-        Some(_) | None => {
-            let name = path.file_name().unwrap_or_default().to_string_lossy();
-            file(&name, content).map_err(|error| format!("--file: {error}"))
-        }
-    };
-    let message = match (filename, &task.source) {
-        (Some(name), _) => file(name, payload).map_err(|error| format!("--filename: {error}"))?,
-        (None, PublishInput::File(file)) if caption.is_some() => attachment(&file.path, payload)?,
-        // With `--binary`, a file gets no trailer: its receiver may be a program that expects the exact bytes.
-        (None, PublishInput::File(file)) => form
-            .frame(payload)
-            .or_else(|error| attachment(&file.path, error.into_bytes()))?,
-        (None, _) => form.frame(payload).map_err(
-            |_| "text that is not UTF-8: give --binary to send the bytes, or --filename to send a file",
-        )?,
-    };
-    Ok(message)
+pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
+    let given: Messages = control::parse(args)?;
+    let filter = given.filter().map_err(Exit::mistake)?;
+    let server = Client::find(&given.common.server.resolve(env)?)?;
+    Ok(lists::messages(
+        &server.messages(&filter, given.last)?,
+        given.common.json,
+    )?)
 }
 
-/// The format of messages.
-#[derive(Debug, Default)]
-pub(crate) struct MessageFormat {
-    is_binary: bool,
-    /// The name in front of each text.
-    name: Option<Name>,
-    fields: Fields,
-}
-
-impl MessageFormat {
-    /// From the command line.
-    pub(crate) fn new(sender: &Name, task: &Publication, fields: &Fields) -> Self {
-        Self {
-            is_binary: task.binary,
-            name: task.names.then(|| sender.clone()),
-            fields: fields.clone(),
-        }
-    }
-
-    /// Creates a message.
-    ///
-    /// # Errors
-    /// The message is text, and the bytes are not UTF-8.
-    fn frame(&self, payload: Vec<u8>) -> Result<Frame, FromUtf8Error> {
-        match self.is_binary {
-            true => Ok(Frame::binary(payload)),
-            false => Ok(self.text(String::from_utf8(payload)?)),
-        }
-    }
-
-    fn text(&self, mut text: String) -> Frame {
-        // JSON parsers reject a text that starts with a byte order mark.
-        if text.starts_with('\u{feff}') {
-            text.remove(0);
-        }
-        if !self.fields.is_empty() {
-            text = self.fields.compose(&text);
-        }
-        match &self.name {
-            Some(name) => chat::compose(name, &text),
-            None => Frame::text(text),
-        }
-    }
-}
-
-/// Creates messages from lines and counts them. Problems are reported at once and again at the end, but do not stop the
-/// program.
-#[derive(Debug, Default)]
-pub(crate) struct MessageSource {
-    pub(crate) form: MessageFormat,
-    /// Messages passed to the client. It may not have accepted the last one yet.
-    pub(crate) given: u64,
-    /// Lines read.
-    read: u64,
-    /// Line numbers without a message, in order.
-    skipped: Vec<u64>,
-    /// Lines with replaced characters.
-    changed: u64,
-    /// Lines that were not sent.
-    left_out: u64,
-}
-
-impl MessageSource {
-    /// Creates messages of this format. `given` counts those that are no lines.
-    pub(crate) fn new(form: MessageFormat, given: u64) -> Self {
-        Self {
-            form,
-            given,
-            ..Self::default()
-        }
-    }
-
-    /// The line number of a message.
-    fn of_message(&self, message: u64) -> u64 {
-        let later = |line, skipped: &u64| line + u64::from(*skipped <= line);
-        self.skipped.iter().fold(message + 1, later)
-    }
-
-    /// Reports a problem with a line, up to [`TOLD`] times.
-    fn tell(&self, line: u64, what: &str) {
-        match self.changed + self.left_out {
-            ..TOLD => say(&format!("mles: line {line} {what}")),
-            TOLD => say(&format!(
-                "mles: line {line} {what}; further such lines are only counted"
-            )),
-            _ => {}
-        }
-    }
-
-    /// Creates the message for the next line, unless it can't be sent: `None` is one that is too long.
-    ///
-    /// # Errors
-    /// One line: stdin is UTF-16.
-    pub(crate) fn line(&mut self, line: Option<Vec<u8>>) -> Result<Option<Frame>, String> {
-        self.read += 1;
-        let number = self.read;
-        let Some(bytes) = line else {
-            self.skipped.push(number);
-            self.left_out += 1;
-            self.tell(number, "is omitted: it is too long for a message");
-            return Ok(None);
-        };
-        if number == 1 && !self.form.is_binary {
-            refuse_utf16(&bytes).map_err(|error| format!("stdin: {error}"))?;
-        }
-        let frame = self.form.frame(bytes).unwrap_or_else(|error| {
-            self.changed += 1;
-            self.tell(
-                number,
-                "is not UTF-8, and is sent with \u{fffd} for invalid bytes: --binary sends it unchanged",
-            );
-            self.form.text(String::from_utf8_lossy(error.as_bytes()).into())
-        });
-        self.given += 1;
-        Ok(Some(frame))
-    }
-
-    /// Counts messages that the client has omitted because they are too big.
-    pub(crate) fn left_out(&mut self, messages: &[u64]) {
-        for message in messages {
-            self.left_out += 1;
-            let number = self.of_message(*message);
-            self.tell(number, "is omitted: it is too big for the server");
-        }
-    }
-
-    /// Whether all lines were sent unchanged.
-    pub(crate) fn outcome(&self) -> Result<(), String> {
-        let (read, changed, left_out) = (self.read, self.changed, self.left_out);
-        match changed + left_out {
-            0 => Ok(()),
-            _ => Err(format!(
-                "not every line was sent as it is: of {read}, {left_out} omitted and {changed} sent with replaced characters"
-            )),
-        }
-    }
-}
-
-/// Problems that are reported one by one.
-const TOLD: u64 = 10;
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn whole(bytes: &[u8]) -> Option<Vec<u8>> {
-        Some(bytes.to_vec())
-    }
-
-    fn binary() -> MessageFormat {
-        MessageFormat {
-            is_binary: true,
-            ..MessageFormat::default()
-        }
-    }
-
-    #[test]
-    fn forms() {
-        let mut feed = MessageSource::new(binary(), 0);
-        let odd = Frame::binary(&b"\xff"[..]);
-        assert_eq!(feed.line(whole(b"\xff")), Ok(Some(odd)));
-        let named = MessageFormat {
-            name: Some("backup".into()),
-            ..MessageFormat::default()
-        };
-        let mut feed = MessageSource::new(named, 0);
-        let expected = Frame::text("backup: done");
-        assert_eq!(feed.line(whole(b"done")), Ok(Some(expected.clone())));
-        let marked = feed.line(whole(b"\xef\xbb\xbfdone"));
-        assert_eq!(marked, Ok(Some(expected)));
-        let file = MessageFormat::default().frame(b"\xef\xbb\xbf{}\r\n".to_vec());
-        assert_eq!(file, Ok(Frame::text("{}\r\n")));
-        let expected = Frame::text("backup: J\u{fffd}rg");
-        assert_eq!(feed.line(whole(b"J\xf6rg")), Ok(Some(expected)));
-    }
-
-    /// Windows adds a byte-order mark, or saves text as UTF-16.
-    #[test]
-    fn byte_order_marks() {
-        let mark = b"\xef\xbb\xbfa";
-        let marked = MessageSource::new(MessageFormat::default(), 0).line(whole(mark));
-        assert_eq!(marked, Ok(Some(Frame::text("a"))));
-        let binary = MessageSource::new(binary(), 0).line(whole(mark));
-        assert_eq!(binary, Ok(Some(Frame::binary(&mark[..]))));
-        let error = MessageSource::new(MessageFormat::default(), 0)
-            .line(whole(b"\xff\xfea\0"))
-            .unwrap_err();
-        assert!(error.contains("UTF-16"), "{error}");
-    }
-
-    #[test]
-    fn counts_omitted_and_changed_lines() {
-        let mut feed = MessageSource::new(MessageFormat::default(), 0);
-        assert_eq!(feed.line(whole(b"a")), Ok(Some(Frame::text("a"))));
-        assert_eq!(feed.outcome(), Ok(()));
-        assert_eq!(feed.line(None), Ok(None));
-        assert_eq!(feed.line(whole(b"\xff")), Ok(Some(Frame::text("\u{fffd}"))));
-        assert_eq!(feed.line(None), Ok(None));
-        assert_eq!(feed.line(whole(b"b")), Ok(Some(Frame::text("b"))));
-        assert_eq!(feed.given, 3);
-        let numbers: Vec<_> = (0..3).map(|it| feed.of_message(it)).collect();
-        assert_eq!(numbers, [1, 3, 5]);
-        feed.left_out(&[2]);
-        let expected =
-            "not every line was sent as it is: of 5, 3 omitted and 1 sent with replaced characters";
-        assert_eq!(feed.outcome(), Err(expected.to_owned()));
+impl Messages {
+    fn filter(&self) -> Result<MessageFilter, String> {
+        Ok(MessageFilter {
+            who: name("WHO", self.who.as_deref())?,
+            name: name("--name", self.name.as_deref())?,
+            channel: name("--channel", self.channel.as_deref())?,
+            ..MessageFilter::default()
+        })
     }
 }

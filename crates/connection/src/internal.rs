@@ -6,7 +6,7 @@ use mles_sansio::{Output, control, history};
 pub use self::dial::{DIAL_TIMEOUT, DialHandshake};
 #[cfg(feature = "streams")]
 pub use self::woken::Woken;
-use crate::http::{Head, Health};
+use crate::http::Health;
 use crate::incoming::IncomingBudget;
 pub use crate::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 pub use crate::json::line::{Content, Layout, Line, write_payload};
@@ -47,7 +47,7 @@ pub fn ready_without_tls<S: Socket>(
         tls: None,
         health,
         has_web: false,
-        has_channels: false,
+        router: None,
     };
     pending.ready_with(settings, policy)
 }
@@ -72,12 +72,6 @@ pub fn thread_budget(max_message: usize, threads: usize, has_links: bool) -> usi
 const BUDGET_MESSAGES: usize = 4;
 /// The minimum for each thread that the specification requires.
 const THREAD_MESSAGES_MIN: usize = 2;
-
-/// Lets `wants` choose the requests that go to the web server under
-/// [`has_channels`](crate::pending::AcceptConfig::has_channels). Only the first call counts.
-pub fn set_router(health: &Health, wants: fn(&Head<'_>) -> bool) {
-    health.router.get_or_init(|| wants);
-}
 
 /// The budget of a server with a memory limit. Each thread that shares it gets `outboxes` bytes for its outboxes, and
 /// about a quarter of that for its other buffers. Small messages get a quarter of `incoming` on top.

@@ -18,6 +18,9 @@ use crate::upgrade::{
     is_plain_http, may_be_tls, timed_out,
 };
 
+/// Says whether the web server wants a request.
+pub type Router = fn(&Head<'_>) -> bool;
+
 /// Settings for new connections.
 #[derive(Debug)]
 pub struct AcceptConfig {
@@ -29,8 +32,8 @@ pub struct AcceptConfig {
     pub health: Arc<Health>,
     /// Whether a web server answers requests that are not upgrades to Mles.
     pub has_web: bool,
-    /// Whether it answers at least those for channels.
-    pub has_channels: bool,
+    /// Without `has_web`, chooses the requests that the web server still answers, such as those for channels.
+    pub router: Option<Router>,
 }
 
 impl AcceptConfig {
@@ -41,7 +44,7 @@ impl AcceptConfig {
             handshake_timeout,
             health,
             has_web: false,
-            has_channels: false,
+            router: None,
         }
     }
 }
@@ -53,7 +56,7 @@ pub(crate) struct Settings<'a> {
     pub(crate) tls: Option<&'a Arc<ServerConfig>>,
     pub(crate) health: &'a Health,
     pub(crate) has_web: bool,
-    pub(crate) has_channels: bool,
+    pub(crate) router: Option<Router>,
 }
 
 /// Decides about one connection.
@@ -168,7 +171,7 @@ impl<S: Socket> Pending<S> {
             tls: Some(&config.tls),
             health: &config.health,
             has_web: config.has_web,
-            has_channels: config.has_channels,
+            router: config.router,
         };
         self.ready_with(settings, policy)
     }
@@ -300,7 +303,7 @@ impl<S: Socket> Pending<S> {
         }
         let check = |head: &Head<'_>| policy.check(head);
         let mut head = RequestHead::new(config.has_web, Some(&check));
-        head.has_channels = config.has_channels;
+        head.router = config.router;
         head.head = std::mem::take(&mut self.head);
         let outcome = head.receive(
             &std::mem::take(&mut self.received),

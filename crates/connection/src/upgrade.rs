@@ -18,8 +18,8 @@ pub struct RequestHead<'c> {
     pub(crate) head: Vec<u8>,
     /// Whether a web server answers what is not an upgrade to Mles.
     web: bool,
-    /// Whether it answers at least requests for channels.
-    pub(crate) has_channels: bool,
+    /// Otherwise, this chooses the requests for it.
+    pub(crate) router: Option<crate::pending::Router>,
     check: Option<&'c HeadCheck<'c>>,
 }
 
@@ -59,7 +59,7 @@ impl<'c> RequestHead<'c> {
         Self {
             head: Vec::new(),
             web,
-            has_channels: false,
+            router: None,
             check,
         }
     }
@@ -91,7 +91,7 @@ impl<'c> RequestHead<'c> {
         }
         let is_for_web = match self.web {
             true => !request.is_upgrade_to_mles(),
-            false => self.has_channels && !request.is_upgrade() && health.web_wants(&request),
+            false => !request.is_upgrade() && self.router.is_some_and(|wants| wants(&request)),
         };
         if is_for_web {
             let received = std::mem::take(&mut self.head);

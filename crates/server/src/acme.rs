@@ -6,8 +6,8 @@
 //! use std::sync::{Arc, mpsc::channel};
 //! use std::time::SystemTime;
 //!
-//! use mles_server::acme::{Acme, LETS_ENCRYPT, Settings};
-//! use mles_server::tls::{CertificateResolver, server_config};
+//! use crate::acme::{Acme, LETS_ENCRYPT, Settings};
+//! use crate::tls::{CertificateResolver, server_config};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! let settings = Settings {

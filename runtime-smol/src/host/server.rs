@@ -9,7 +9,7 @@ use std::time::Duration;
 use mles_common::internal::{PanicHandler, Vital, with_panic_handler};
 use mles_common::io::thread::lock;
 use mles_server::Stop;
-use mles_server::config::Settings;
+use mles_server::settings::Settings;
 use mles_server::web::SENDING_INTERVAL;
 
 use crate::server::Started;
@@ -184,10 +184,10 @@ fn load(options: impl Iterator<Item = OsString>) -> Result<Settings, String> {
     let arguments = std::iter::once("mles".into()).chain(options);
     // `--keep` needs the variables that locate the data directory.
     let env = |name: &str| std::env::var_os(name).filter(|_| !name.starts_with("MLES_"));
-    let settings = Settings::load(arguments, &env, &|_| Vec::new());
+    let settings = Settings::load(arguments, &env);
     let mut settings =
         settings.map_err(|exit| (exit.stderr + &exit.stdout).trim_end().to_owned())?;
-    let config = &mut settings.config;
+    let config = &mut settings;
     if config.threads.is_some_and(|threads| threads > 1) {
         return Err(
             "an embedded server has one thread for connections: leave out --threads".to_owned(),

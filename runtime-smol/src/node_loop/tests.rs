@@ -6,8 +6,8 @@ use mles_connection::groups::conn_id;
 use mles_sansio::{Role, Seed, Source, history};
 use mles_server::Node;
 use mles_server::SideEffect;
-use mles_server::config::Settings;
 use mles_server::history::Recorder;
+use mles_server::settings::Settings;
 
 use super::*;
 
@@ -15,9 +15,7 @@ use super::*;
 #[test]
 fn constant_events_do_not_stop_the_clock() {
     let args = ["mles", "--port", "0"].map(Into::into).into_iter();
-    let config = Settings::load(args, &|_| None, &|_| Vec::new())
-        .unwrap()
-        .config;
+    let config = Settings::load(args, &|_| None).unwrap();
     let io = Tasks::new(0, &config);
     let settings = mles_sansio::Config {
         header_timeout: Duration::from_millis(1),
@@ -63,9 +61,7 @@ fn constant_events_do_not_stop_the_clock() {
 #[test]
 fn a_pause_goes_to_the_thread_of_its_session() {
     let args = ["mles", "--port", "0"].map(Into::into).into_iter();
-    let config = Settings::load(args, &|_| None, &|_| Vec::new())
-        .unwrap()
-        .config;
+    let config = Settings::load(args, &|_| None).unwrap();
     let io = Tasks::new(0, &config);
     let handovers = [(); 2].map(|()| Arc::new(Handover::<()>::default()));
     let mut threads = Threads::new(&io, &handovers);

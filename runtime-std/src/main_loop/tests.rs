@@ -13,13 +13,13 @@ use mles_connection::pending::Policy;
 use mles_connection::transport::Tls;
 use mles_sansio::{Role, Seed, Source};
 use mles_server::Node;
-use mles_server::config::{Config, Settings};
 use mles_server::history::Recorder;
+use mles_server::settings::Settings;
 use mles_server::{Message, SideEffect};
 
 use super::*;
 
-fn main_loop(config: &Config) -> MainLoop {
+fn main_loop(config: &Settings) -> MainLoop {
     let limits = Limits {
         filelimit: 1,
         max_sessions: 1,
@@ -37,10 +37,8 @@ fn run(main_loop: MainLoop) {
     main_loop.run(Driver::new(&mut node, &mut history, &ignore));
 }
 
-fn config() -> Config {
-    Settings::load(["mles".into()].into_iter(), &|_| None, &|_| Vec::new())
-        .unwrap()
-        .config
+fn config() -> Settings {
+    Settings::load(["mles".into()].into_iter(), &|_| None).unwrap()
 }
 
 /// A connection with an open WebSocket and without TLS, and its client.

@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 use mles_sansio::Now;
 use mles_sansio::Output;
 use mles_server::SideEffect;
-use mles_server::internal::{MainLoop, Next, Platform, Scale, Writer};
+use mles_server::history::base::platform::{Platform, Scale};
+use mles_server::history::writer::{Next, Writer};
+use mles_server::run::stepped::MainLoop;
 
 use crate::machine::{FileLimit, Machine, lock};
 use crate::plan::{MILLISECOND, Time};

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use mles_sansio::Stats;
 
-use super::{Head, Refusal, Response, below_page, origin, page};
+use super::{Head, Refusal, Response, origin, page};
 
 /// The links to other servers, updated by the node's thread.
 #[derive(Debug, Default)]
@@ -27,8 +27,6 @@ pub struct Health {
     push_key: OnceLock<String>,
     /// The value of the header `Mles-Push-Services`.
     push_services: OnceLock<String>,
-    /// Set by the web server, which shares this value with the threads that accept connections.
-    pub(crate) router: OnceLock<fn(&Head<'_>) -> bool>,
 }
 
 impl Health {
@@ -121,14 +119,6 @@ impl Health {
             response = response.with("Mles-Push-Services", services);
         }
         Some(response.body(key.into()))
-    }
-
-    /// Whether a web server for channels wants this request. Without a router, it gets everything below `/mles/`.
-    pub(crate) fn web_wants(&self, head: &Head<'_>) -> bool {
-        match self.router.get() {
-            Some(wants) => wants(head),
-            None => below_page(head).is_some(),
-        }
     }
 
     /// Updates the numbers.

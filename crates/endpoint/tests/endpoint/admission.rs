@@ -16,9 +16,7 @@ use crate::pipe::{Pipe, pipe};
 #[test]
 fn the_default_limits_are_those_of_the_server() {
     let arguments = ["mles".into()].into_iter();
-    let server = mles_server::config::Settings::load(arguments, &|_| None, &|_| Vec::new())
-        .unwrap()
-        .config;
+    let server = mles_server::settings::Settings::load(arguments, &|_| None).unwrap();
     let limits = Limits::default();
     assert_eq!(limits.max_message, server.max_message);
     assert_eq!(limits.outbox, server.outbox);

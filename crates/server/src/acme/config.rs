@@ -34,7 +34,7 @@ impl AcmeConfig {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn read_account(&self) -> Result<Option<(String, Vec<u8>)>, String> {
+    pub(crate) fn read_account(&self) -> Result<Option<(String, Vec<u8>)>, String> {
         let Some((id, file)) = &self.external_account else {
             return Ok(None);
         };

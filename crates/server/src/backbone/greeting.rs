@@ -2,7 +2,6 @@
 
 use std::time::Instant;
 
-use crate::backbone::address::EngineAddress;
 use mles_common::io::random;
 use mles_sansio::NodeId;
 
@@ -12,6 +11,7 @@ use crate::backbone::requests::history::{DELETIONS_TOPIC, LOG_KEY, LOST_TOPIC};
 use crate::backbone::requests::names::{CHANNELS_TOPIC, LIST_KEY};
 use crate::backbone::requests::{CHECK, DELETIONS, SCRIPTS};
 use crate::backbone::resp::{Value, request};
+use crate::peers::backbone_address::EngineAddress;
 
 /// What the engine answered.
 #[derive(Debug)]

@@ -7,19 +7,20 @@ use mles_common::io::thread::{SERVICE, spawn};
 use rustix::process::geteuid;
 
 use super::folder::{self, Daily, Manifest};
-use super::record::Record;
+use super::room;
 use super::save::{self, Destination, MARKER};
-use super::{at, room};
+use crate::base::disk::Disk;
+use crate::base::user::User;
 use crate::config::inventory::Inventory;
-use crate::disk::Disk;
 use crate::history::contents::snapshot::lacks_room;
-use crate::user::User;
+use crate::replicas::backup_record::Record;
+use crate::replicas::bundle::at;
 
 const DAYS_KEPT: u32 = 7;
 const WEEKS_KEPT: u32 = 4;
 
 /// Reads the server's inventory from stdin, and ends the process when stdin closes.
-pub(crate) fn run(directory: &Path) -> Result<(), String> {
+pub fn run(directory: &Path) -> Result<(), String> {
     let line = io::stdin().lock().lines().next().and_then(Result::ok);
     let inventory: Inventory = serde_json::from_str(&line.unwrap_or_default())
         .map_err(|_| "only the server itself uses --daily: set backup in its settings")?;

@@ -13,42 +13,43 @@ use jiff::tz::TimeZone;
 use ring::digest::{Context, SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use super::bundle::{self, Named};
-use super::lineage::Lineage;
-use super::{at, medium};
+use super::medium;
 use crate::history::contents::snapshot::{
     create_private, create_private_folder, sync_and_uncache, sync_folder,
 };
+use crate::replicas::bundle;
+use crate::replicas::bundle::{Named, at};
+use crate::replicas::lineage::Lineage;
 
-pub(super) const MANIFEST: &str = "backup.json";
-pub(super) const HISTORY: &str = "history.db";
+pub const MANIFEST: &str = "backup.json";
+pub const HISTORY: &str = "history.db";
 pub(super) const FORMAT: u32 = 1;
 
 /// It has room for about 25,000 certificates.
 const MANIFEST_MAX: u64 = 4 << 20;
 
 /// The extensions of a folder that is being written, and of one that is being removed.
-pub(super) const PARTIAL: &str = "partial";
-pub(super) const REMOVED: &str = "removed";
+pub const PARTIAL: &str = "partial";
+pub const REMOVED: &str = "removed";
 
 /// It contains no colon, which exFAT forbids.
 const DATE: &str = "%Y-%m-%d-%H%M%S";
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct Manifest {
+pub struct Manifest {
     pub(super) format: u32,
-    pub(super) time: i64,
-    pub(super) files: BTreeMap<String, String>,
-    pub(super) named: BTreeMap<String, Vec<Named>>,
-    pub(super) damage: Vec<String>,
-    pub(super) messages: u64,
-    pub(super) history_origin: Option<PathBuf>,
-    pub(super) has_unknown_loss: bool,
+    pub time: i64,
+    pub files: BTreeMap<String, String>,
+    pub named: BTreeMap<String, Vec<Named>>,
+    pub damage: Vec<String>,
+    pub messages: u64,
+    pub history_origin: Option<PathBuf>,
+    pub has_unknown_loss: bool,
     pub(super) daily: Option<Daily>,
     #[serde(default)]
-    pub(super) lineage: Lineage,
+    pub lineage: Lineage,
     /// For a replica's backup, when its copy of the settings and keys has arrived.
-    pub(super) copied: Option<i64>,
+    pub copied: Option<i64>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -58,13 +59,13 @@ pub(super) struct Daily {
 }
 
 #[derive(Debug)]
-pub(super) enum ManifestError {
+pub enum ManifestError {
     NewerFormat,
     Damaged(String),
 }
 
 impl Manifest {
-    pub(super) fn read(folder: &Path) -> Result<Self, ManifestError> {
+    pub fn read(folder: &Path) -> Result<Self, ManifestError> {
         #[derive(Deserialize)]
         struct Head {
             format: u64,
@@ -98,7 +99,7 @@ impl Manifest {
 }
 
 /// The time in a name that starts like that of a backup, in seconds since 1970.
-pub(super) fn time_in_name(path: &Path) -> Option<i64> {
+pub fn time_in_name(path: &Path) -> Option<i64> {
     let date = path
         .file_name()?
         .to_str()?
@@ -109,7 +110,7 @@ pub(super) fn time_in_name(path: &Path) -> Option<i64> {
 }
 
 /// A name with this time, or with the next second that is free.
-pub(super) fn dated(directory: &Path, prefix: &str, time: Timestamp) -> PathBuf {
+pub fn dated(directory: &Path, prefix: &str, time: Timestamp) -> PathBuf {
     let times = time.series(jiff::Span::new().seconds(1));
     let mut paths = times.map(|time| directory.join(format!("{prefix}-{}", time.strftime(DATE))));
     paths
@@ -141,7 +142,7 @@ pub(super) fn remove(folder: &Path) -> io::Result<()> {
 }
 
 /// Creates a private file and the folders that it needs below `root`, and reads the file back from the disk.
-pub(super) fn write(root: &Path, name: impl AsRef<Path>, content: &[u8]) -> Result<(), String> {
+pub fn write(root: &Path, name: impl AsRef<Path>, content: &[u8]) -> Result<(), String> {
     let path = root.join(name);
     let write = || {
         create_private_folder(path.parent().unwrap_or(root))?;
@@ -159,11 +160,11 @@ pub(super) fn write(root: &Path, name: impl AsRef<Path>, content: &[u8]) -> Resu
     write().map_err(at(&path))
 }
 
-pub(super) fn hash(content: &[u8]) -> String {
+pub fn hash(content: &[u8]) -> String {
     HEXLOWER.encode(digest(&SHA256, content).as_ref())
 }
 
-pub(super) fn hash_file(path: &Path) -> io::Result<String> {
+pub fn hash_file(path: &Path) -> io::Result<String> {
     let mut file = BufReader::with_capacity(64 << 10, File::open(path)?);
     let mut hasher = Context::new(&SHA256);
     while let count @ 1.. = file.fill_buf()?.len() {

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Dir, Mode, OFlags, openat};
 
-use crate::user::User;
+use crate::base::user::User;
 
 /// A pipe must not block.
 const READ: OFlags = OFlags::RDONLY
@@ -19,7 +19,7 @@ const READ: OFlags = OFlags::RDONLY
     .union(OFlags::CLOEXEC);
 
 /// Opens a file or a folder. [`User::resolve`] has removed the operator's links from the path.
-pub(super) fn open(path: &Path) -> io::Result<File> {
+pub fn open(path: &Path) -> io::Result<File> {
     match rustix::fs::open(path, READ, Mode::empty()).map_err(io::Error::from) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied && User::CALLER.is_root() => {
             User::CALLER.act(|| open_without_links(path))
@@ -29,20 +29,20 @@ pub(super) fn open(path: &Path) -> io::Result<File> {
 }
 
 /// The path must be absolute.
-pub(crate) fn open_without_links(path: &Path) -> io::Result<File> {
+pub fn open_without_links(path: &Path) -> io::Result<File> {
     path.iter().try_fold(File::open("/")?, |folder, name| {
         Ok(openat(folder, name, READ | OFlags::NOFOLLOW, Mode::empty())?.into())
     })
 }
 
 /// What exists but is unreadable causes an error later.
-pub(super) fn exists(path: &Path) -> bool {
+pub fn exists(path: &Path) -> bool {
     !open(path)
         .is_err_and(|error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
 }
 
 /// The entries of a folder, by name.
-pub(super) fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for entry in Dir::new(open(folder)?)? {
         match entry?.file_name().to_bytes() {

@@ -9,28 +9,27 @@ use jiff::Timestamp;
 use mles_common::io::random;
 use rustix::fs::{FlockOperation, flock};
 
-use super::at;
-use super::bundle::Bundle;
 use super::folder::{self, Daily, FORMAT, HISTORY, MANIFEST, Manifest, PARTIAL, REMOVED};
-use super::lineage::Lineage;
-use super::record::{Made, Record};
+use crate::base::disk::{Disk, RESERVE};
+use crate::base::installation::owner;
+use crate::base::user::User;
 use crate::config::inventory::Inventory;
-use crate::disk::{Disk, RESERVE};
 use crate::history::base::health::FREE_MIN;
 use crate::history::base::location::{folder_of, loss_marks, target};
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
 use crate::history::contents::snapshot::{Snapshot, sync_folder};
-use crate::installation::owner;
+use crate::replicas::backup_record::{Made, Record};
+use crate::replicas::bundle::{Bundle, at};
 use crate::replicas::invited::copy;
 use crate::replicas::invited::follower::Access;
-use crate::user::User;
+use crate::replicas::lineage::Lineage;
 
 /// This empty file shows that the right disk is mounted.
 pub(super) const MARKER: &str = ".mles-backups";
 
 /// A directory of backups, in which no other backup is being written.
-pub(crate) struct Destination {
+pub struct Destination {
     pub(super) directory: PathBuf,
     disk: Disk,
     /// The user who reads the server's files. The current user writes the backup.
@@ -38,21 +37,17 @@ pub(crate) struct Destination {
     _lock: File,
 }
 
-pub(crate) struct Saved {
-    pub(crate) made: Made,
+pub struct Saved {
+    pub made: Made,
     /// `None` if the backup contains no history file.
-    pub(crate) history: Option<Checked>,
+    pub history: Option<Checked>,
     /// An error if the server's status does not show this backup.
-    pub(crate) recorded: Result<(), String>,
+    pub recorded: Result<(), String>,
 }
 
 impl Destination {
     /// Creates the directory, but none above it, because those may be on a disk that is not mounted.
-    pub(crate) fn open(
-        directory: &Path,
-        owner: User,
-        progress: OnProgress<'_>,
-    ) -> io::Result<Self> {
+    pub fn open(directory: &Path, owner: User, progress: OnProgress<'_>) -> io::Result<Self> {
         let directory = std::path::absolute(directory)?;
         if !directory.is_dir() {
             if directory.parent().is_some_and(is_unused_mount_point) {
@@ -82,7 +77,7 @@ impl Destination {
     }
 
     /// A manual backup works even if the server's disk is too full for its record.
-    pub(crate) fn save_once(
+    pub fn save_once(
         &self,
         inventory: &Inventory,
         progress: OnProgress<'_>,
@@ -318,7 +313,7 @@ fn is_unused_mount_point(path: &Path) -> bool {
     clippy::wildcard_enum_match_arm,
     reason = "the system has many other errors"
 )]
-pub(crate) fn explain(directory: &Path, error: &io::Error) -> String {
+pub fn explain(directory: &Path, error: &io::Error) -> String {
     let user = User::current();
     let advice = match error.kind() {
         ErrorKind::NotFound => "mount its disk, or create the directory".to_owned(),

@@ -12,13 +12,14 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use mles_common::io::thread::{SERVICE, lock, spawn};
 
-use super::record::{Made, Record};
 use super::stall::{STALLED, Watch};
+use crate::base::periodic;
+use crate::base::periodic::Trigger;
+use crate::base::terminal::one_line;
 use crate::config::inventory::Inventory;
-use crate::observe::metrics::Meter;
-use crate::program::periodic::{self, Trigger};
+use crate::replicas::Replication;
+use crate::replicas::backup_record::{Made, Record};
 use crate::replicas::protection::{INCOMPLETE, complete_until};
-use crate::terminal::one_line;
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY_SECONDS: i64 = 24 * 3600;
@@ -73,7 +74,10 @@ impl Backups {
     }
 
     /// The trigger retries a failed backup at once.
-    pub(crate) fn start(self: Arc<Self>, meter: Arc<Meter>) -> Result<Option<Trigger>, String> {
+    pub(crate) fn start(
+        self: Arc<Self>,
+        replication: Replication,
+    ) -> Result<Option<Trigger>, String> {
         let Some(directory) = self.inventory.path("backup").cloned() else {
             return Ok(None);
         };
@@ -84,7 +88,7 @@ impl Backups {
                 self.look();
             }
             if self.is_due(&directory, is_asked) {
-                warn_of_replica(&meter);
+                warn_of_replica(&replication);
                 let failure = self.run(&directory).err();
                 *lock(&self.failure) = failure.clone().map(|why| (Instant::now(), why));
                 match failure {
@@ -239,10 +243,9 @@ impl Backups {
 }
 
 /// A backup of an invited replica is only as complete as the replica was before it.
-fn warn_of_replica(meter: &Meter) {
-    let Some(report) = meter
-        .safeguards
-        .replication()
+fn warn_of_replica(replication: &Replication) {
+    let Some(report) = replication
+        .report()
         .filter(|report| report.own_settings.is_some())
     else {
         return;

@@ -58,7 +58,7 @@ impl Watch {
 }
 
 /// Ends this command if it stalls. Nobody may be watching, as in a cron job.
-pub(crate) fn exit_if_stalled() -> Result<(), String> {
+pub fn exit_if_stalled() -> Result<(), String> {
     let mut watch = Watch::new(std::process::id());
     let wait = move || {
         while !watch.has_stalled() {

@@ -6,40 +6,42 @@ use std::fmt::Display;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::ArgMatches;
 use mles_common::io::file::NamedFile;
 use mles_common::io::text::{OWN_LINE, trimmed};
 
 use super::document::Document;
 use super::kind::Kind;
-use super::layer::{Env, RawValue};
-use super::settings::{CONFIG, Setting};
+use super::layer::RawValue;
+use super::options::Options;
 use super::settings_text::SettingsText;
-use super::{settings, units};
+use super::table::{CONFIG, Setting};
+use super::{Exit, table};
+use crate::base::units;
+use crate::base::variables::Env;
 
 /// The settings that were given, and what was found out about them.
 #[derive(Default)]
-pub(crate) struct Check {
+pub struct Check {
     /// By key.
     given: BTreeMap<&'static str, RawValue>,
     /// The name by which each setting was given, by key. It can be the former key.
     spellings: BTreeMap<&'static str, &'static str>,
-    pub(crate) mistakes: Vec<String>,
+    pub mistakes: Vec<String>,
     /// Only `--check-config` looks for them.
     pub(crate) warnings: Vec<String>,
     /// What `--check-config` shows in place of the default of the table, by key.
     pub(crate) values: BTreeMap<&'static str, String>,
     /// The value of `history-file` in the configuration file, even if another layer replaces it.
-    pub(super) written_history_file: Option<RawValue>,
+    pub(crate) written_history_file: Option<RawValue>,
     /// The configuration file.
     pub(super) written: SettingsText,
     /// Whether part of the configuration file could not be read. Then nothing is reported as missing.
-    incomplete: bool,
+    pub(crate) incomplete: bool,
 }
 
 impl Check {
     /// Takes each setting of the server from the first layer that has it.
-    pub(crate) fn of_server(options: &ArgMatches, env: Env<'_>, omitted: &[&str]) -> Check {
+    pub fn of_server(options: &Options, env: Env<'_>, omitted: &[&str]) -> Check {
         let mut check = Check::default();
         check.add(CONFIG.key, texts(options, CONFIG.key), env);
         let mut document = Document::default();
@@ -50,7 +52,7 @@ impl Check {
                 document.damaged = check.given(CONFIG.key).is_some();
             }
         }
-        for setting in settings::all() {
+        for setting in table::all() {
             let is_omitted = omitted.contains(&setting.key);
             check.add_layer(setting, |name| document.take(name).filter(|_| !is_omitted));
             if setting.key == "history-file" {
@@ -85,10 +87,18 @@ impl Check {
     }
 
     /// Takes a setting that no file can contain from its option, or else from its variable.
-    pub(crate) fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
+    pub fn add(&mut self, key: &'static str, texts: Vec<OsString>, env: Env<'_>) {
         let raw = RawValue::of_option(key, texts)
-            .or_else(|| RawValue::of_variable(settings::get(key), key, env));
+            .or_else(|| RawValue::of_variable(table::get(key), key, env));
         self.given.extend(raw.map(|raw| (key, raw)));
+    }
+
+    /// Fails with one line for each mistake.
+    pub fn result(&self) -> Result<(), Exit> {
+        match self.mistakes.is_empty() {
+            true => Ok(()),
+            false => Err(Exit::mistakes(&self.mistakes)),
+        }
     }
 
     /// What was written for this setting.
@@ -165,7 +175,7 @@ impl Check {
         convert: impl FnOnce(&RawValue) -> Result<T, Vec<String>>,
         show: impl FnOnce(&T) -> String,
     ) -> Option<T> {
-        let setting = settings::get(key);
+        let setting = table::get(key);
         let raw = self.given.get(key)?.clone();
         let value = if setting.kind.accepts(raw.kind) {
             convert(&raw)
@@ -223,7 +233,7 @@ impl Check {
         mut parse: impl FnMut(&str) -> Result<T, String>,
         show: impl Fn(&T) -> String,
     ) -> Vec<T> {
-        let most = settings::get(key).kind.most();
+        let most = table::get(key).kind.most();
         let convert = |raw: &RawValue| {
             let (mut values, mut mistakes) = (Vec::new(), Vec::new());
             let parts = parts(raw);
@@ -256,8 +266,8 @@ impl Check {
     }
 
     /// The number of this setting; a duration is in milliseconds.
-    pub(crate) fn optional_number<T: TryFrom<u64>>(&mut self, key: &'static str) -> Option<T> {
-        let setting = settings::get(key);
+    pub fn optional_number<T: TryFrom<u64>>(&mut self, key: &'static str) -> Option<T> {
+        let setting = table::get(key);
         let Kind::Number(unit, range) = &setting.kind else {
             return None;
         };
@@ -268,25 +278,6 @@ impl Check {
 
     pub(crate) fn duration(&mut self, key: &'static str) -> Duration {
         Duration::from_millis(self.number(key))
-    }
-
-    /// The bytes kept per channel, at most those of all channels together. By default at most a quarter of `all`, so that
-    /// the history of a channel and its replays fit (L3.9).
-    pub(crate) fn history_channel_bytes(&mut self, all: u64) -> u64 {
-        let key = "history-channel-bytes";
-        let default = settings::get(key).default_number().unwrap_or(all);
-        self.set_default(key, units::show_size(default.min(all / 4)));
-        let bytes = self.number(key);
-        let of_all = self.values.get("history-bytes");
-        if bytes > all && of_all.is_none_or(|value| value != WRONG) && !self.incomplete {
-            let [bytes, all] = [bytes, all].map(units::show_size);
-            let origin = self.origin("history-bytes");
-            let what = format!(
-                "{bytes} is more than --history-bytes, which is {all} ({origin}): lower it, or raise --history-bytes"
-            );
-            self.refuse(key, what);
-        }
-        bytes
     }
 
     pub(crate) fn switch(&mut self, key: &'static str) -> bool {
@@ -308,7 +299,7 @@ impl Check {
 
     /// The files of this setting; none if a name is wrong.
     pub(crate) fn files(&mut self, key: &'static str) -> Vec<NamedFile> {
-        let several = settings::get(key).kind.most() > 1;
+        let several = table::get(key).kind.most() > 1;
         let name = self.name(key);
         let convert = |raw: &RawValue| {
             let paths = raw.paths(several).map_err(|mistake| vec![mistake])?;
@@ -343,7 +334,7 @@ pub(crate) const DEFAULT: &str = "default";
 pub(crate) const WRONG: &str = "?";
 
 /// The values of an option, as they were written.
-pub(crate) fn texts(options: &ArgMatches, option: &str) -> Vec<OsString> {
-    let texts = options.get_many::<OsString>(option).into_iter().flatten();
-    texts.cloned().collect()
+fn texts(options: &Options, option: &str) -> Vec<OsString> {
+    let given = options.iter().filter(|(name, _)| *name == option);
+    given.map(|(_, text)| text.clone()).collect()
 }

@@ -13,14 +13,14 @@ use toml::de::{DeTable, DeValue, Error};
 use super::key_variables::refusal as secret_refusal;
 use super::kind::ValueKind;
 use super::layer::RawValue;
-use super::settings;
-use super::settings::Setting;
+use super::table;
+use super::table::Setting;
 use super::typos::{self, ESCAPE, NOT_UTF8};
-use crate::text_file;
+use crate::base::text_file;
 
 /// A configuration file in its parts.
 #[derive(Default)]
-pub(crate) struct Document {
+pub struct Document {
     path: PathBuf,
     pub(super) text: String,
     /// By key, with their lines.
@@ -28,7 +28,7 @@ pub(crate) struct Document {
     /// By line, one for each: the other mistakes of a line follow from the first.
     mistakes: BTreeMap<usize, String>,
     /// Whether part of it could not be read.
-    pub(crate) damaged: bool,
+    pub damaged: bool,
 }
 
 impl Document {
@@ -41,7 +41,7 @@ impl Document {
         Ok(Document::parse(&text, &file.path))
     }
 
-    pub(crate) fn parse(bytes: &[u8], path: &Path) -> Document {
+    pub fn parse(bytes: &[u8], path: &Path) -> Document {
         let mut document = Document {
             path: path.to_owned(),
             ..Document::default()
@@ -100,7 +100,7 @@ impl Document {
         let ends_key = |c: char| matches!(c, '=' | ':') || c.is_whitespace();
         let mut words = written.trim_start().split(ends_key);
         let key = words.next().unwrap_or_default();
-        let setting = settings::named(key);
+        let setting = table::named(key);
         let message = error.message();
         let mistake = if let Some(refusal) = secret_refusal(key) {
             refusal
@@ -130,7 +130,7 @@ impl Document {
         self.mistakes.entry(line).or_insert(mistake);
     }
 
-    pub(crate) fn contains(&self, key: &str) -> bool {
+    pub fn contains(&self, key: &str) -> bool {
         self.entries.contains_key(key)
     }
 
@@ -180,11 +180,11 @@ fn refusal(key: &str, kind: ValueKind) -> String {
         .replace('_', "-");
     let plain = plain.strip_prefix("mles-").unwrap_or(&plain);
     let likeness = |known: &str| strsim::jaro(known, plain);
-    let nearest = settings::all()
+    let nearest = table::all()
         .flat_map(Setting::names)
         .max_by(|one, other| likeness(one).total_cmp(&likeness(other)))
         .filter(|known| likeness(known) > 0.7)
-        .and_then(settings::named);
+        .and_then(table::named);
     match nearest {
         Some(known) => format!("{key}: no such setting; the nearest is {}", known.key),
         None => format!(
@@ -387,7 +387,7 @@ mod tests {
         for sample in samples {
             let lines = 1 + sample.iter().filter(|&&byte| byte == b'\n').count();
             let mut document = Document::parse(&sample, Path::new("m.toml"));
-            for setting in settings::all() {
+            for setting in table::all() {
                 document.take(setting.key);
             }
             for mistake in document.mistakes() {

@@ -18,8 +18,22 @@ pub struct Exit {
 }
 
 impl Exit {
-    pub(crate) fn mistake(line: impl Into<String>) -> Exit {
+    pub fn mistake(line: impl Into<String>) -> Exit {
         Exit::mistakes(&[line.into()])
+    }
+
+    /// The end for `--help`, `--version` or an invalid command line. `explanation` replaces the parser's own.
+    pub fn of_parser(error: &clap::Error, explanation: Option<String>) -> Exit {
+        let text = error.render().to_string();
+        if error.use_stderr() {
+            let own = || first_line(&text) + "; --help lists the options";
+            return Exit::mistake(without_key(explanation.unwrap_or_else(own)));
+        }
+        Exit {
+            code: 0,
+            stdout: text.trim_end().to_owned() + "\n",
+            stderr: String::new(),
+        }
     }
 
     /// The end because of these mistakes; one line each, without a line feed.
@@ -33,7 +47,7 @@ impl Exit {
 }
 
 /// Refuses arguments that have a link with a secret (D2.4). Errors would repeat it, and `mles invite` would store it.
-pub(crate) fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
+pub fn refuse_in(args: &[OsString]) -> Result<(), Exit> {
     let mut texts = args.iter().map(|it| it.to_string_lossy());
     texts.find(|it| mentions_secret(it)).map_or(Ok(()), |text| {
         let fault = Link::parse(&text).secret.and_then(Result::err);
@@ -48,7 +62,7 @@ pub(crate) fn hide_in(error: &str) -> String {
     secrets.fold(error.to_owned(), |text, secret| text.replace(secret, "…"))
 }
 
-pub(crate) const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
+pub const IN_ARGUMENTS: &str = "other users of this machine can see a secret in the arguments: put the link into MLES_SECRET or \
     the file of --secret-file, and give only the server's address here";
 
 /// Lines of this kind, each once: certificates can share a file.
@@ -68,6 +82,35 @@ pub(crate) fn one_line(text: &str) -> String {
             true => line.extend(c.escape_default()),
             false => line.push(c),
         }
+    }
+    line
+}
+
+/// A message without the keys of links that it repeats.
+fn without_key(message: String) -> String {
+    let mut parts = message.split("key=");
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |text, part| {
+        match text.ends_with(['#', '&', '?', ';']) {
+            true => text + "key=…" + part.trim_start_matches(|c| !matches!(c, '&' | '\'' | ' ')),
+            false => text + "key=" + part,
+        }
+    })
+}
+
+/// clap's first line and its tips, without the usage that follows.
+fn first_line(rendered: &str) -> String {
+    let mut lines = rendered.lines().map(str::trim);
+    let first = lines.next().unwrap_or_default();
+    let mut line = first.strip_prefix("error: ").unwrap_or(first).to_owned();
+    if line.ends_with(':') {
+        // What is missing stands in lines of its own.
+        let missing: Vec<&str> = lines.by_ref().take_while(|line| !line.is_empty()).collect();
+        line = format!("{line} {}", missing.join(", "));
+    }
+    for tip in lines.filter_map(|line| line.strip_prefix("tip: ")) {
+        line.push_str("; ");
+        line.push_str(tip);
     }
     line
 }

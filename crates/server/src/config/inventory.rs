@@ -9,59 +9,38 @@ use serde::{Deserialize, Serialize};
 use super::check::Check;
 use super::key_variables::SECRETS;
 use super::kind::{Kind, ValueKind};
-use super::layer::Env;
 use super::settings_text::SettingsText;
-use super::variables::IMAGE_VARIABLE;
-use super::{Config, settings};
-use crate::installation::data_directory;
+use super::table;
+use crate::base::installation::data_directory;
+use crate::base::variables::{Env, IMAGE_VARIABLE};
 
 /// A running server tells `mles backup` this, because only it knows its options and variables. All paths are absolute.
-/// The maps use each setting's [stored key](settings::Setting::stored_key).
+/// The maps use each setting's [stored key](table::Setting::stored_key).
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Inventory {
-    pub(crate) config_file: Option<PathBuf>,
+pub struct Inventory {
+    pub config_file: Option<PathBuf>,
     /// The configuration file, extended by the options and variables.
-    pub(crate) settings: SettingsText,
+    pub settings: SettingsText,
     /// The files and directories that each setting names.
-    pub(crate) paths: BTreeMap<String, Vec<PathBuf>>,
+    pub paths: BTreeMap<String, Vec<PathBuf>>,
     /// The keys that variables contain, by the setting that can name a file instead.
-    pub(crate) secrets: BTreeMap<String, Vec<u8>>,
-    pub(crate) history_file: Option<PathBuf>,
-    pub(crate) data_directory: Option<PathBuf>,
+    pub secrets: BTreeMap<String, Vec<u8>>,
+    pub history_file: Option<PathBuf>,
+    pub data_directory: Option<PathBuf>,
 }
 
 impl Inventory {
-    /// Of a server that would start with this configuration file. It works even if the settings have errors.
-    #[cfg(feature = "history")]
-    pub(crate) fn of_file(
-        file: Option<&std::path::Path>,
-        env: Env<'_>,
-    ) -> Result<Self, super::Exit> {
-        Ok(super::Settings::read(arguments(file), env)?.0.inventory)
-    }
-
     /// `None` for any other server.
     #[cfg(feature = "history")]
-    pub(crate) fn history_of_invited_replica(&self) -> Option<&PathBuf> {
+    pub fn history_of_invited_replica(&self) -> Option<&PathBuf> {
         self.path("replica-invitation")
             .and(self.history_file.as_ref())
     }
 
-    pub(crate) fn path(&self, key: &str) -> Option<&PathBuf> {
+    pub fn path(&self, key: &str) -> Option<&PathBuf> {
         self.paths.get(key)?.first()
     }
-}
-
-/// The command line of a server with this configuration file.
-#[cfg(feature = "history")]
-pub(crate) fn arguments(
-    file: Option<&std::path::Path>,
-) -> impl Iterator<Item = std::ffi::OsString> {
-    let option = file
-        .into_iter()
-        .flat_map(|file| ["--config".into(), file.into()]);
-    std::iter::once("mles".into()).chain(option)
 }
 
 /// Settings are equal if they mean the same, however they were written.
@@ -81,10 +60,10 @@ impl fmt::Debug for Inventory {
 }
 
 impl Check {
-    pub(super) fn inventory(
+    pub(crate) fn inventory(
         &self,
         file: Option<PathBuf>,
-        config: &Config,
+        history_file: Option<PathBuf>,
         env: Env<'_>,
     ) -> Inventory {
         let absolute = |path: PathBuf| std::path::absolute(&path).unwrap_or(path);
@@ -99,10 +78,10 @@ impl Check {
             settings: self.written.clone(),
             paths: BTreeMap::new(),
             secrets: secrets.collect(),
-            history_file: config.history_file.clone().map(absolute),
+            history_file: history_file.map(absolute),
             data_directory: data_directory(env),
         };
-        for setting in settings::all().filter(|setting| !self.is_default(setting.key)) {
+        for setting in table::all().filter(|setting| !self.is_default(setting.key)) {
             let Some(raw) = self.given(setting.key) else {
                 continue;
             };

@@ -1,21 +1,22 @@
 //! The keys that are given in a variable or in a file of their own, and never as an option.
 
-use super::settings::{self, CLIENT_KEY_FILE};
+use super::table;
+use super::table::CLIENT_KEY_FILE;
 
 /// A key that a variable holds, or a file. There is no option for it: everybody on a machine sees arguments.
-pub(crate) struct Secret {
+pub struct Secret {
     /// What `--check-config` calls it.
     pub(crate) key: &'static str,
-    pub(crate) variable: &'static str,
+    pub variable: &'static str,
     /// The setting that names its file.
-    pub(crate) file: &'static str,
+    pub file: &'static str,
     pub(crate) what: &'static str,
 }
 
 impl Secret {
     /// The name of its file's setting in an inventory.
-    pub(crate) fn stored_key(&self) -> &'static str {
-        settings::get(self.file).stored_key()
+    pub fn stored_key(&self) -> &'static str {
+        table::get(self.file).stored_key()
     }
 }
 
@@ -28,7 +29,7 @@ pub(crate) const SHARED_KEY: Secret = Secret {
 };
 
 /// The key that a command-line client presents.
-pub(crate) const CLIENT_KEY: Secret = Secret {
+pub const CLIENT_KEY: Secret = Secret {
     file: CLIENT_KEY_FILE.key,
     ..SHARED_KEY
 };
@@ -41,7 +42,7 @@ pub(crate) const PEER_KEY: Secret = Secret {
     what: "key of the servers",
 };
 
-pub(crate) const SECRETS: [Secret; 2] = [SHARED_KEY, PEER_KEY];
+pub const SECRETS: [Secret; 2] = [SHARED_KEY, PEER_KEY];
 
 /// Whether this variable holds a key.
 pub(crate) fn is_variable(name: &str) -> bool {

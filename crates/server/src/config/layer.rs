@@ -7,11 +7,9 @@ use std::path::PathBuf;
 use mles_common::io::{file, text};
 
 use super::kind::ValueKind;
-use super::service_links;
-use super::settings::{self, Setting};
-
-/// Looks up a variable of the environment.
-pub(crate) type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+use super::table::Setting;
+use super::{service_links, table};
+use crate::base::variables::Env;
 
 /// The value of a setting as it was written, and where.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +32,7 @@ impl RawValue {
     /// The value of the variable for one name of a setting. An empty variable counts as not set, and so does one with
     /// the address of a service.
     pub(super) fn of_variable(setting: &Setting, name: &str, env: Env<'_>) -> Option<RawValue> {
-        let name = settings::variable(name);
+        let name = table::variable(name);
         let text = env(&name).filter(|text| !service_links::is_address(&name, text));
         let text = unquoted(text?)?;
         // Such as `${A},${B}` without A and B.

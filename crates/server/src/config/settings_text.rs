@@ -8,22 +8,22 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use toml::de::DeTable;
 
-use super::settings;
+use super::table;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(crate) struct SettingsText(pub(crate) String);
+pub struct SettingsText(pub String);
 
 impl SettingsText {
-    pub(crate) fn contains(&self, key: &str) -> bool {
+    pub fn contains(&self, key: &str) -> bool {
         self.span(key).is_some()
     }
 
-    pub(crate) fn line(&self, key: &str) -> Option<&str> {
+    pub fn line(&self, key: &str) -> Option<&str> {
         self.0.get(self.span(key)?)
     }
 
     /// Replaces or appends a setting. An existing line keeps its name.
-    pub(crate) fn set(&mut self, key: &str, values: &[impl AsRef<OsStr>]) {
+    pub fn set(&mut self, key: &str, values: &[impl AsRef<OsStr>]) {
         let values = Vec::from_iter(values.iter().map(|value| quoted(value.as_ref())));
         let found = self.find(key);
         let key = found.as_ref().map_or(key, |(name, _)| name);
@@ -38,7 +38,7 @@ impl SettingsText {
     }
 
     /// Turns a setting into a comment.
-    pub(crate) fn disable(&mut self, key: &str) {
+    pub fn disable(&mut self, key: &str) {
         if let Some(span) = self.span(key) {
             let comment = format!("# {}", self.0[span.clone()].replace('\n', "\n# "));
             self.0.replace_range(span, &comment);
@@ -51,7 +51,7 @@ impl SettingsText {
 
     /// The name by which the text gives a setting, and the place of that name and its value.
     fn find(&self, key: &str) -> Option<(String, Range<usize>)> {
-        let setting = settings::named(key)?;
+        let setting = table::named(key)?;
         let (table, _) = DeTable::parse_recoverable(&self.0);
         let (name, value) = table
             .get_ref()
@@ -88,7 +88,7 @@ mod tests {
         let value = String::from_iter('\0'..='\u{ffff}');
         let mut text = SettingsText::default();
         text.set("alarm-channel", &[&value]);
-        let read = crate::text_file::decode(text.0.as_bytes());
+        let read = crate::base::text_file::decode(text.0.as_bytes());
         let table = DeTable::parse(&read).unwrap();
         let found = table.get_ref().values().next().unwrap().get_ref();
         assert!(found.as_str() == Some(&value));

@@ -4,16 +4,8 @@ use std::ffi::OsString;
 
 use mles_common::io::key;
 
-use super::{key_variables, service_links, settings};
-
-/// Tells a program that it replaces a server. The value is the process id.
-pub(crate) const HANDOVER_VARIABLE: &str = "MLES_HANDOVER";
-
-/// Tells `--check-restart` the addresses on which the running server listens.
-pub(crate) const LISTENING_VARIABLE: &str = "MLES_HANDOVER_ADDRESSES";
-
-/// Tells `mles setup` that it runs in one of our container images.
-pub(crate) const IMAGE_VARIABLE: &str = "MLES_IN_CONTAINER";
+use super::{key_variables, service_links, table};
+use crate::base::variables::{HANDOVER_VARIABLE, IMAGE_VARIABLE, LISTENING_VARIABLE};
 
 /// Warnings about variables: for a key that looks mistyped, and for a port that is the address of a service. They show
 /// no values.
@@ -37,13 +29,13 @@ pub fn variable_warnings(variables: impl Iterator<Item = (OsString, OsString)>) 
 
 /// The variables among these names that begin with `MLES_` but are not settings, sorted: probably typing mistakes.
 /// Those by which Kubernetes and Docker describe services are left out.
-pub fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
+pub(crate) fn unknown_variables(names: impl Iterator<Item = OsString>) -> Vec<String> {
     let names = names.filter_map(|name| name.into_string().ok());
     let all: Vec<String> = names.filter(|name| name.starts_with("MLES_")).collect();
     let is_setting = |name: &str| {
-        settings::with_variables()
-            .flat_map(settings::Setting::names)
-            .any(|known| settings::variable(known) == name)
+        table::with_variables()
+            .flat_map(table::Setting::names)
+            .any(|known| table::variable(known) == name)
     };
     let is_internal =
         |name: &str| [HANDOVER_VARIABLE, LISTENING_VARIABLE, IMAGE_VARIABLE].contains(&name);

@@ -10,14 +10,14 @@ pub(crate) mod counters;
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
 )]
-pub(crate) mod health;
+pub mod health;
 #[cfg_attr(
     not(feature = "history"),
     expect(dead_code, reason = "the writer's side is not there")
 )]
-pub(crate) mod location;
+pub mod location;
 pub(crate) mod losses;
-pub(crate) mod platform;
-pub(crate) mod progress;
+pub mod platform;
+pub mod progress;
 pub(crate) mod selection;
 pub(crate) mod unavailable;

@@ -1,4 +1,4 @@
-//! The settings of the archive: `--keep` and `--keep-bytes`.
+//! The settings of the history and the archive.
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
@@ -10,31 +10,52 @@ use mles_common::io::text::is_blank;
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Archive, RepairRole, Retention, Retentions};
 
-use crate::config::Config;
-use crate::config::check::{Check, joined};
-use crate::config::layer::Env;
-use crate::config::units::{GIB, show_size};
-use crate::installation::data_directory;
+use crate::base::installation::data_directory;
+use crate::base::time;
+use crate::base::units::{GIB, show_size};
+use crate::base::variables::Env;
+use crate::config::check::{Check, WRONG, joined};
+use crate::config::table;
 use crate::keys::config::KeySource;
 use crate::keys::patterns;
-use crate::time;
+use crate::peers::config::Peering;
+
+/// The limits of the history, and its file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HistorySettings {
+    /// Messages kept per channel (M3.3).
+    pub limit: u32,
+    /// Bytes kept per channel (M3.6), at most `bytes`.
+    pub channel_bytes: u64,
+    /// Bytes kept in all channels together (M3.7).
+    pub bytes: u64,
+    /// The database that keeps the history when the server restarts.
+    pub file: Option<PathBuf>,
+}
+
+impl HistorySettings {
+    /// The largest size of the file, in bytes. It may have as much that is not needed any more as the
+    /// history itself, in pages that are half full.
+    pub(crate) fn file_max(&self) -> u64 {
+        4 * self.bytes + (64 << 20)
+    }
+}
 
 /// Which messages the archive keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ArchiveSettings {
-    /// The rules of `--keep`. If there is a rule, [`Config::history_file`] is set.
+    /// The rules of `--keep`. If there is a rule, [`HistorySettings::file`] is set.
     pub retentions: Arc<Retentions>,
     /// The maximum size of the archive.
     pub bytes: u64,
     /// Whether the archive gets all kept channels of the upstream.
     pub(crate) is_replica: bool,
     /// Whether the server has keys, or admits no client.
-    pub(crate) is_closed: bool,
+    pub is_closed: bool,
     /// The directory of the history file, if `--keep` has implied that file.
     pub(crate) data_directory: Option<PathBuf>,
-    /// The server that has the archive, unless that is this server. [`Config::history_file`] may then be unset.
-    pub(crate) server: Option<Address>,
+    /// The server that has the archive, unless that is this server. [`HistorySettings::file`] may then be unset.
+    pub server: Option<Address>,
 }
 
 impl Default for ArchiveSettings {
@@ -100,7 +121,7 @@ impl ArchiveSettings {
     }
 
     /// The values of `--keep`.
-    pub(crate) fn rules(&self) -> Vec<String> {
+    pub fn rules(&self) -> Vec<String> {
         self.retentions.iter().map(write_rule).collect()
     }
 
@@ -139,8 +160,43 @@ impl ArchiveSettings {
 }
 
 impl Check {
-    /// Reads the settings of the archive. If `config` has no history file, `--keep` gives it one.
-    pub(crate) fn archive(&mut self, config: &mut Config, env: Env<'_>) -> ArchiveSettings {
+    pub(crate) fn history(&mut self) -> HistorySettings {
+        let (limit, bytes) = (self.number("limit"), self.number("history-bytes"));
+        HistorySettings {
+            limit,
+            channel_bytes: self.history_channel_bytes(bytes),
+            bytes,
+            file: self.path("history-file"),
+        }
+    }
+
+    /// The bytes kept per channel, at most those of all channels together. By default at most a quarter of `all`, so that
+    /// the history of a channel and its replays fit (L3.9).
+    fn history_channel_bytes(&mut self, all: u64) -> u64 {
+        let key = "history-channel-bytes";
+        let default = table::get(key).default_number().unwrap_or(all);
+        self.set_default(key, show_size(default.min(all / 4)));
+        let bytes = self.number(key);
+        let of_all = self.values.get("history-bytes");
+        if bytes > all && of_all.is_none_or(|value| value != WRONG) && !self.incomplete {
+            let [bytes, all] = [bytes, all].map(show_size);
+            let origin = self.origin("history-bytes");
+            let what = format!(
+                "{bytes} is more than --history-bytes, which is {all} ({origin}): lower it, or raise --history-bytes"
+            );
+            self.refuse(key, what);
+        }
+        bytes
+    }
+
+    /// Reads the settings of the archive. If `history` has no file, `--keep` gives it one.
+    pub(crate) fn archive(
+        &mut self,
+        history: &mut HistorySettings,
+        peering: &Peering,
+        has_keys: bool,
+        env: Env<'_>,
+    ) -> ArchiveSettings {
         let rules = self.list("keep", parse_rule, write_rule);
         self.refuse_conflict(&rules);
         let retentions = Arc::new(Retentions::new(rules));
@@ -150,17 +206,17 @@ impl Check {
             "an archive: add --keep 1y, for example",
         );
         if !retentions.keeps_nothing() {
-            self.require_history(config);
+            self.require_history(history);
         }
         let show = |address: &Address| format!("https://{address}");
         let server = self.text("archive-server", Address::parse_typed, show);
         let is_replica = self.switch("replica");
-        let is_closed = config.has_keys() || self.given("replica-invitation").is_some();
+        let is_closed = has_keys || self.given("replica-invitation").is_some();
         if is_replica {
-            self.require_peer(config, &retentions, server.is_some());
+            self.require_peer(peering, &retentions, server.is_some());
         }
         if server.is_some() {
-            self.require_network(config, &retentions);
+            self.require_network(peering, &retentions);
             return ArchiveSettings {
                 retentions: Arc::new(Retentions::clone(&retentions).into_remote()),
                 bytes: self.number("keep-bytes"),
@@ -177,10 +233,7 @@ impl Check {
             let file = directory.join("history.db");
             self.values
                 .insert("history-file", file.display().to_string());
-            config.history_file = Some(file);
-        } else {
-            let what = "a history file: add --history-file FILE, or set HOME or XDG_DATA_HOME to an absolute path";
-            self.needs("keep", "history-file", what);
+            history.file = Some(file);
         }
         ArchiveSettings {
             retentions,
@@ -193,12 +246,12 @@ impl Check {
     }
 
     /// Reports what `--archive-server` lacks.
-    fn require_network(&mut self, config: &Config, retentions: &Retentions) {
+    fn require_network(&mut self, peering: &Peering, retentions: &Retentions) {
         let lacking = if retentions.keeps_nothing() {
             "the rules of the archive: add the same --keep as on the archive server"
-        } else if !config.peering.dials() {
+        } else if !peering.dials() {
             "a path for its messages to the archive server: add --backbone or --peer"
-        } else if config.peering.key == KeySource::None {
+        } else if peering.key == KeySource::None {
             "the peer key of the archive server: set MLES_PEER_KEY or --peer-key-file on both servers"
         } else {
             return;
@@ -207,8 +260,7 @@ impl Check {
     }
 
     /// Reports what `--replica` lacks.
-    fn require_peer(&mut self, config: &Config, retentions: &Retentions, is_remote: bool) {
-        let peering = &config.peering;
+    fn require_peer(&mut self, peering: &Peering, retentions: &Retentions, is_remote: bool) {
         let lacking = if retentions.keeps_nothing() {
             "an archive: add the same --keep as on the other server"
         } else if is_remote {
@@ -237,11 +289,11 @@ impl Check {
     }
 
     /// Reports a setting that turns the history off, because the archive gets its messages from the history.
-    fn require_history(&mut self, config: &Config) {
+    fn require_history(&mut self, history: &HistorySettings) {
         let limits = [
-            ("limit", config.limit.into()),
-            ("history-bytes", config.history_bytes),
-            ("history-channel-bytes", config.history_channel_bytes),
+            ("limit", history.limit.into()),
+            ("history-bytes", history.bytes),
+            ("history-channel-bytes", history.channel_bytes),
         ];
         let zero = limits.into_iter().find(|(_, limit)| *limit == 0);
         if let Some((key, _)) = zero {

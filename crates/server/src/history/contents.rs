@@ -3,18 +3,17 @@
 use std::path::Path;
 
 use mles_sansio::Entry;
-
 use source::{check_log, open, with_path};
 
 mod archived;
-pub(crate) mod backup;
-pub(crate) mod check;
-pub(crate) mod compare;
-pub(crate) mod export;
-pub(crate) mod forget;
-pub(crate) mod redelete;
-pub(crate) mod revive;
-pub(crate) mod snapshot;
+pub mod backup;
+pub mod check;
+pub mod compare;
+pub mod export;
+pub mod forget;
+pub mod redelete;
+pub mod revive;
+pub mod snapshot;
 mod source;
 
 pub use archived::ChannelSummary;

@@ -17,12 +17,12 @@
 
 pub(crate) mod archive;
 pub(crate) mod checksum;
-pub(crate) mod closed;
+pub mod closed;
 pub(crate) mod connection;
 pub(crate) mod database;
 pub(crate) mod findings;
 mod flusher;
-pub(crate) mod lock;
+pub mod lock;
 pub(crate) mod payload_file;
 pub(crate) mod payloads;
 pub(crate) mod pool;

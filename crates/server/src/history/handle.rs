@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::history::{Deletion, Input, Progress, Retention, Retentions};
 
+use crate::base::inbox::{Inbox, NodeThread};
 use crate::history::base::platform::Machine;
 use crate::history::queue::Queue;
 use crate::history::readers::FileReader;
 use crate::history::readers::flush::flush;
 use crate::history::readers::remote::RemoteArchive;
-use crate::inbox::{Inbox, NodeThread};
 
 pub(crate) mod erase;
 pub(crate) mod latest;

@@ -5,19 +5,19 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
+use backlog::{Backlog, WriterState};
+use group::Group;
 use mles_common::io::thread::lock;
 use mles_connection::incoming::IncomingBudget;
 use mles_sansio::history::Backlog as Level;
 use mles_sansio::{BATCH, Name, NodeId, StoredAt};
+use waiter::Waiter;
 
 use crate::Node;
+use crate::base::budgets::Budgets;
+use crate::base::inbox::Inbox;
 use crate::history::base::changes::{Changes, Stored, applies, correct};
 use crate::history::base::platform::Machine;
-use crate::inbox::Inbox;
-use crate::memory::Budgets;
-use backlog::{Backlog, WriterState};
-use group::Group;
-use waiter::Waiter;
 
 pub(crate) mod backlog;
 mod group;

@@ -6,13 +6,14 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::Scope;
 use mles_sansio::history::{
     Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
 };
-use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, silence};
+use mles_sansio::silence::WATCHES_MAX;
+use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, Scope, silence};
 
 use crate::Node;
+use crate::base::inbox::Inbox;
 use crate::history::base::changes::{HOUR, Stored};
 use crate::history::base::platform::Machine;
 use crate::history::handle::History;
@@ -20,11 +21,10 @@ use crate::history::queue::waiter::{CopyReport, Report, Waiter};
 use crate::history::queue::{Batch, Queue};
 use crate::history::readers::FileReader;
 use crate::history::readers::remote::RemoteArchive;
-use crate::inbox::Inbox;
 
 mod start;
 #[cfg(feature = "history")]
-pub(super) mod storage;
+pub(crate) mod storage;
 
 /// Passes the history of a node to the thread that writes it.
 #[derive(Debug, Default)]
@@ -178,7 +178,7 @@ impl Recorder {
         let (channel, state) = match output {
             silence::Output::Watching(watch) => (watch.channel.clone(), Some(watch)),
             silence::Output::Forgotten(channel) => (channel, None),
-            silence::Output::TooMany | _ => return crate::silence::warn_of_limit(),
+            silence::Output::TooMany | _ => return warn_of_limit(),
         };
         if let Some(writer) = &mut self.writer {
             writer.batch.changes.watches.insert(channel, state);
@@ -393,6 +393,13 @@ const MARK_TIMEOUT: Duration = Duration::from_millis(200);
 const HOLE_INTERVAL: Duration = Duration::from_secs(60);
 
 const FINISH_POLL_INTERVAL: Duration = Duration::from_millis(1);
+
+fn warn_of_limit() {
+    tracing::warn!(
+        "--expect: the server already watches {WATCHES_MAX} channels, so further channels get no alarm; use a longer \
+         prefix, or exempt channels with PATTERN=off"
+    );
+}
 
 #[cfg(test)]
 mod tests {

@@ -14,12 +14,12 @@ use rusqlite::Connection;
 use rustix::fs::{FlockOperation, flock};
 
 use crate::Node;
+use crate::base::inbox::{Inbox, Message};
 use crate::history::Recorder;
 use crate::history::base::counters::HistoryFile;
 use crate::history::contents::{back_up, channels, export};
 use crate::history::queue::COST_HIGH;
 use crate::history::writer::restore::open;
-use crate::inbox::{Inbox, Message};
 
 mod contents;
 mod damage;

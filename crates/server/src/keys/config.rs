@@ -5,13 +5,13 @@ use mles_common::io::key::{KEY_MAX, bare, decode_file, key_of, warnings};
 use mles_common::io::text;
 use mles_sansio::Key;
 
+use crate::base::variables::Env;
 use crate::config::check::{Check, WRONG};
 use crate::config::key_variables::Secret;
-use crate::config::layer::Env;
 use crate::keys::Line;
 
 /// The longest key, in bytes: no passphrase is longer, but most other files are.
-pub const MAX_KEY: usize = KEY_MAX;
+pub(crate) const MAX_KEY: usize = KEY_MAX;
 
 /// Where a key comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ impl KeySource {
     }
 
     /// The key, with a warning for each sign that it is mistyped in a file. Those for variables are in
-    /// [`variable_warnings`](crate::config::variable_warnings).
+    /// [`variable_warnings`](crate::config::variables::variable_warnings).
     ///
     /// # Errors
     /// Those of [`KeySource::read`].
@@ -49,7 +49,7 @@ impl KeySource {
 }
 
 impl Check {
-    pub(crate) fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
+    pub fn secret(&mut self, secret: &Secret, env: Env<'_>) -> KeySource {
         let (variable, what) = (secret.variable, secret.what);
         let (source, origin) = match (env(variable), self.file(secret.file)) {
             (None, None) => return KeySource::None,
@@ -115,9 +115,10 @@ fn is_key_list(bytes: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::path::PathBuf;
+
     use super::*;
     use crate::test_dir::TestDir;
-    use std::path::PathBuf;
 
     fn source(path: PathBuf) -> KeySource {
         KeySource::File(NamedFile::new("--key-file", path))
@@ -213,7 +214,7 @@ mod tests {
                 "MLES_PEER_KEY" => Some(peer_key.into()),
                 _ => None,
             };
-            let config = crate::config::tests::load_config(["mles".into()].into_iter(), &env);
+            let config = crate::settings::tests::load_config(["mles".into()].into_iter(), &env);
             assert_eq!(config.unwrap().secrets().1.len(), count);
         }
     }

@@ -9,8 +9,9 @@ use mles_sansio::access::Rule;
 
 use super::line::{is_date, split_at_word};
 use super::survey::{FaultyLine, REVOKED, Survey};
-use super::{BYTES_MAX, KeyList, LINES_MAX, Line, READ_MAX, diagnosis, labels, patterns};
-use crate::text_file;
+use super::{BYTES_MAX, KeyList, LINES_MAX, Line, diagnosis, labels, patterns};
+use crate::base::locked_file::READ_MAX;
+use crate::base::text_file;
 
 /// The content of a key file, which may have errors.
 pub struct KeyText<'a> {
@@ -72,7 +73,7 @@ impl<'a> KeyText<'a> {
     }
 
     /// The lines without errors, with their numbers.
-    pub(crate) fn numbered_rules(&self) -> impl Iterator<Item = (usize, &Rule)> {
+    pub fn numbered_rules(&self) -> impl Iterator<Item = (usize, &Rule)> {
         self.lines
             .rules
             .iter()

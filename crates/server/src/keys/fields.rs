@@ -93,7 +93,7 @@ pub(crate) fn parse_from(text: &str) -> Result<u64, Mistake> {
 }
 
 /// The form that [`parse_from`] accepts.
-pub(crate) fn write_from(from: u64) -> String {
+pub fn write_from(from: u64) -> String {
     let time = i64::try_from(from)
         .ok()
         .and_then(|it| Timestamp::from_microsecond(it).ok());

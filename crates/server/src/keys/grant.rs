@@ -13,25 +13,25 @@ const OFFERED_MAX: usize = 30;
 #[derive(Clone, Debug)]
 pub struct Grant {
     /// The labels of the keys.
-    pub(crate) labels: Vec<String>,
+    pub labels: Vec<String>,
     /// Selects one line.
-    pub(crate) line: Option<usize>,
+    pub line: Option<usize>,
     /// What to add or remove.
-    pub(crate) channels: Vec<Channels>,
+    pub channels: Vec<Channels>,
     /// Hides older messages of the added channels. In microseconds since 1970.
-    pub(crate) from: Option<u64>,
+    pub from: Option<u64>,
     /// Adds the permission `list` for the channels.
-    pub(crate) may_list: bool,
+    pub may_list: bool,
 }
 
 /// A key file in which keys have other channels.
 pub struct Granted {
     /// The new bytes of the file.
-    pub(crate) content: Vec<u8>,
+    pub content: Vec<u8>,
     /// The changed rules.
-    pub(crate) rules: Vec<Rule>,
+    pub rules: Vec<Rule>,
     /// A sentence for each removed channel that a key can still use.
-    pub(crate) remaining: Vec<String>,
+    pub remaining: Vec<String>,
 }
 
 impl KeyText<'_> {
@@ -90,7 +90,7 @@ impl KeyText<'_> {
     }
 
     /// Names channels on each line that may moderate all channels already, so no key gains a permission.
-    pub(crate) fn offer(&self, channels: &[Channels], unix: u64) -> Result<Granted, String> {
+    pub fn offer(&self, channels: &[Channels], unix: u64) -> Result<Granted, String> {
         let all = Channels::Prefix("".into());
         let is_operator = |rule: &&Rule| {
             rule.key.is_some()

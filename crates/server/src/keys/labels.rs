@@ -1,10 +1,9 @@
 //! Finds the keys that an operator means, who may type a bound name for a label, or a capital letter.
 
+use mles_common::internal::fold_name as fold;
 use mles_sansio::access::Rule;
 
-use mles_common::internal::fold_name as fold;
-
-use crate::program::banner::shell_word;
+use crate::base::installation::hint::shell_word;
 
 /// The label and the bound name, in a form for comparisons.
 fn spellings(rule: &Rule) -> impl Iterator<Item = String> {
@@ -15,13 +14,13 @@ fn spellings(rule: &Rule) -> impl Iterator<Item = String> {
 }
 
 /// Whether both lines seem to belong to the same person or device.
-pub(crate) fn have_one_holder(one: &Rule, other: &Rule) -> bool {
+pub fn have_one_holder(one: &Rule, other: &Rule) -> bool {
     spellings(one).any(|name| spellings(other).any(|other| other == name))
 }
 
 /// Checks that the label of a `new` key can be its name, without the operator saying so. The key would share its name,
 /// and the permission to delete that name's messages, with any earlier key of that name.
-pub(crate) fn check_as_name<'a>(
+pub fn check_as_name<'a>(
     new: &Rule,
     rules: impl Iterator<Item = &'a Rule>,
     unix: u64,
@@ -64,7 +63,7 @@ pub(crate) fn check_as_name<'a>(
 }
 
 /// Names the closest other label, if `who` is at most one typo away from that label or its bound name.
-pub(crate) fn suggestion<'a>(rules: impl Iterator<Item = &'a Rule>, who: &str) -> Option<String> {
+pub fn suggestion<'a>(rules: impl Iterator<Item = &'a Rule>, who: &str) -> Option<String> {
     let typed = fold(who);
     let others = rules.filter(|rule| *rule.who != *who);
     let distances = others.filter_map(|rule| {

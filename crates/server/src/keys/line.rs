@@ -228,7 +228,7 @@ fn find_from(name: &str) -> Option<usize> {
     value.map(|_| before.len()).filter(|at| *at > 0)
 }
 
-pub(crate) fn parse_who(who: &str) -> Result<Name, Mistake> {
+pub fn parse_who(who: &str) -> Result<Name, Mistake> {
     if is_generated_key(who) {
         return Err("the first column looks like a key: who comes first, then the key");
     }
@@ -303,7 +303,7 @@ fn parse_name(text: &str) -> Result<Name, Mistake> {
 ///
 /// # Errors
 /// It has another form, or is not a valid date.
-pub(crate) fn parse_last_day(text: &str) -> Result<u64, Mistake> {
+pub fn parse_last_day(text: &str) -> Result<u64, Mistake> {
     if !is_date(text) {
         return Err(DATE_FORM);
     }
@@ -314,13 +314,13 @@ pub(crate) fn parse_last_day(text: &str) -> Result<u64, Mistake> {
 }
 
 /// The end of a day in UTC, in microseconds since 1970.
-pub(crate) fn end_of(date: Date) -> u64 {
+pub fn end_of(date: Date) -> u64 {
     let days = date.duration_since(Date::constant(1970, 1, 1)).as_hours() / 24;
     u64::try_from(days + 1).unwrap_or(0) * DAY_MICROS
 }
 
 /// The last day before an end.
-pub(crate) fn last_day(end: u64) -> Date {
+pub fn last_day(end: u64) -> Date {
     let last = Timestamp::from_microsecond(end.cast_signed() - 1);
     last.map_or(Date::MAX, |last| Offset::UTC.to_datetime(last).date())
 }

@@ -53,7 +53,7 @@ pub fn text_of(pattern: &Channels) -> &str {
 }
 
 /// The form that [`parse`] accepts.
-pub(crate) fn write(pattern: &Channels) -> String {
+pub fn write(pattern: &Channels) -> String {
     match pattern {
         Channels::One(name) => encode(name, false),
         Channels::Prefix(prefix) => encode(prefix, false) + "*",

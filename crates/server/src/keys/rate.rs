@@ -5,7 +5,7 @@ use std::time::Duration;
 use mles_sansio::control::{Quota, SendRate};
 
 use super::line::Mistake;
-use crate::config::units;
+use crate::base::units;
 
 const FORM: Mistake = "a rate must have a form such as 10/m, 5/2s, 64MiB/h, 120/m,256MiB/h or none";
 
@@ -15,7 +15,7 @@ const PERIOD_MAX: u64 = 366 * 86_400_000;
 /// The largest amount.
 const AMOUNT_MAX: u64 = 1 << 50;
 
-pub(crate) fn parse(text: &str) -> Result<SendRate, Mistake> {
+pub fn parse(text: &str) -> Result<SendRate, Mistake> {
     let mut rate = SendRate::default();
     if ["none", "off"].contains(&&*text.to_ascii_lowercase()) {
         return Ok(rate);

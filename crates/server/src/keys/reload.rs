@@ -16,9 +16,10 @@ use super::counters::KeyCounters;
 use super::narrow::narrow;
 use super::survey::Survey;
 use super::{KeyList, about, diagnosis, first_mistake, read_text};
-use crate::inbox::Inbox;
-use crate::program::periodic::{self, Trigger};
-use crate::text_file::decode;
+use crate::base::inbox::Inbox;
+use crate::base::periodic;
+use crate::base::periodic::Trigger;
+use crate::base::text_file::decode;
 
 /// Notices changes of the file.
 #[derive(Debug)]

@@ -9,11 +9,11 @@ use super::edit::KeyText;
 /// A key file in which keys are replaced.
 pub struct Replacement {
     /// The new bytes of the file.
-    pub(crate) content: Vec<u8>,
+    pub content: Vec<u8>,
     /// The lines of each new key.
-    pub(crate) keys: Vec<Vec<Rule>>,
+    pub keys: Vec<Vec<Rule>>,
     /// Whether the old key was already revoked, which has overwritten its expiry date.
-    pub(crate) was_revoked: bool,
+    pub was_revoked: bool,
 }
 
 impl KeyText<'_> {
@@ -77,7 +77,7 @@ impl KeyText<'_> {
     }
 
     /// A file has an error if one of its keys ends with another. A random key often ends with a very short one.
-    pub(crate) fn distinct_key(&self) -> Result<Option<Key>, String> {
+    pub fn distinct_key(&self) -> Result<Option<Key>, String> {
         for _ in 0..1000 {
             let key = new_key()?;
             let bytes = key.as_ref().map_or(&[][..], Key::as_bytes);

@@ -7,7 +7,6 @@ use super::survey::FaultyLine;
 
 /// A key file in which keys are revoked.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Revocation {
     /// The new bytes of the file, in its encoding.
     pub content: Vec<u8>,

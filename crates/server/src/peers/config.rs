@@ -8,11 +8,11 @@ use mles_common::io::address::Address;
 use mles_common::io::file::NamedFile;
 use mles_common::tls::client_trust;
 
-use crate::backbone::address::{EngineAddress, Place};
+use crate::base::variables::Env;
 use crate::config::check::Check;
 use crate::config::key_variables::PEER_KEY;
-use crate::config::layer::Env;
 use crate::keys::config::KeySource;
+use crate::peers::backbone_address::{EngineAddress, Place};
 use crate::tls;
 
 /// The network of servers that this one is part of.
@@ -21,14 +21,14 @@ pub struct Peering {
     /// The database that servers share their channels through (G2).
     pub backbone: Option<EngineAddress>,
     /// Servers to connect to, in order of preference, without repeats: at most
-    /// [`PEERS_MAX`](crate::config::PEERS_MAX).
+    /// [`PEERS_MAX`](crate::config::table::PEERS_MAX).
     pub peers: Vec<Address>,
     /// A file with more of them, see [`crate::peers::list`].
     pub file: Option<NamedFile>,
     /// A web page with more of them.
     pub url: Option<NamedUrl>,
     /// Time between two fetches of that page.
-    pub url_interval: Duration,
+    pub(crate) url_interval: Duration,
     /// The key of the network of servers (O1.4), apart from that of the clients.
     pub key: KeySource,
     /// Whether peers are accepted without a key (O1.5).
@@ -39,8 +39,8 @@ pub struct Peering {
     /// SHA-256 hashes of the certificates or public keys of peers, which are valid for any name.
     pub fingerprints: Vec<[u8; 32]>,
     /// Servers without peering that this one is bridged to (B1.1), without repeats: at most
-    /// [`BRIDGES_MAX`](crate::config::BRIDGES_MAX).
-    pub bridges: Vec<Address>,
+    /// [`BRIDGES_MAX`](crate::config::table::BRIDGES_MAX).
+    pub(crate) bridges: Vec<Address>,
 }
 
 /// A web page that the configuration names.
@@ -54,7 +54,7 @@ pub struct NamedUrl {
 
 impl NamedUrl {
     /// A page at this address, under this name in the configuration.
-    pub fn new(name: impl Into<String>, address: Address) -> Self {
+    pub(crate) fn new(name: impl Into<String>, address: Address) -> Self {
         let name = name.into();
         Self { address, name }
     }
@@ -79,7 +79,7 @@ impl Peering {
     }
 
     /// The names of the bridges in the protocol (B1.5).
-    pub fn bridge_names(&self) -> Vec<Arc<str>> {
+    pub(crate) fn bridge_names(&self) -> Vec<Arc<str>> {
         let names = self.bridges.iter();
         names
             .map(|address| format!("wss://{address}").into())

@@ -19,7 +19,7 @@ use crate::peers::registry::{
 
 /// An open WebSocket to another server.
 #[derive(Debug)]
-pub struct Dialed {
+pub(crate) struct Dialed {
     /// It may have timeouts.
     pub stream: TcpStream,
     /// This end is the client.
@@ -32,7 +32,7 @@ pub struct Dialed {
 ///
 /// # Errors
 /// What the node is told, and a line for the log.
-pub fn dial(
+pub(crate) fn dial(
     peers: &PeerRegistry,
     target: DialTarget,
     is_cancelled: &dyn Fn() -> bool,

@@ -3,10 +3,10 @@
 
 use mles_common::io::address::Address;
 
-use crate::backbone::address::Place;
+use crate::base::units::show_duration;
 use crate::config::check::Check;
-use crate::config::units::show_duration;
 use crate::keys::config::KeySource;
+use crate::peers::backbone_address::Place;
 use crate::peers::config::Peering;
 use crate::peers::list;
 use crate::tls;

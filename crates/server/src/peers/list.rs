@@ -3,9 +3,11 @@
 //! Both are small and read as a whole each time, so that every kind of change is noticed, also on network file systems.
 
 use mles_common::io::address::Address;
+use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
-use crate::config::{NamedFile, PEERS_MAX, Peering};
+use crate::config::table::PEERS_MAX;
+use crate::peers::config::Peering;
 use crate::tls::reload::LogLine;
 
 /// The last valid list of each source.
@@ -170,7 +172,7 @@ impl SourceState {
             ));
             return found;
         }
-        for (text, number) in crate::text_file::decode(bytes).lines().zip(1..) {
+        for (text, number) in crate::base::text_file::decode(bytes).lines().zip(1..) {
             let checked = text::check_line(text).map_err(str::to_owned);
             let text = text.split('#').next().unwrap_or_default();
             // Accepts list items of YAML and Markdown.
@@ -252,10 +254,11 @@ const MISTAKES_MAX: usize = 16;
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::config::NamedUrl;
-    use crate::test_dir::TestDir;
     use std::time::Duration;
+
+    use super::*;
+    use crate::peers::config::NamedUrl;
+    use crate::test_dir::TestDir;
 
     fn addresses(urls: &[&str]) -> Vec<Address> {
         let parsed = urls.iter().map(|url| Address::parse(url).unwrap());
@@ -270,7 +273,7 @@ mod tests {
             file,
             url: url.then(|| NamedUrl::new("--peers-url", address)),
             url_interval: Duration::from_secs(1),
-            key: crate::config::KeySource::None,
+            key: crate::keys::config::KeySource::None,
             open: false,
             ca: None,
             fingerprints: Vec::new(),

@@ -9,13 +9,13 @@ use mles_common::io::thread::lock;
 use mles_connection::admission::limits;
 use mles_sansio::{BridgeId, BridgeTrouble, Notice, PeerId, Source, Trouble};
 
-use crate::backbone::address::EngineAddress;
-use crate::config::Peering;
+use crate::peers::backbone_address::EngineAddress;
+use crate::peers::config::Peering;
 use crate::peers::registry::{BACKBONE, DialTarget};
 
 /// Addresses of the servers that this one dials, with their last errors.
 #[derive(Debug)]
-pub struct ServerDirectory {
+pub(crate) struct ServerDirectory {
     backbone: Option<EngineAddress>,
     /// Indexed by id.
     bridges: Vec<Address>,
@@ -32,7 +32,7 @@ struct Known {
 
 impl ServerDirectory {
     /// With the configured bridges. Peers are added by [`ServerDirectory::ids`].
-    pub fn new(peering: &Peering) -> Self {
+    pub(crate) fn new(peering: &Peering) -> Self {
         Self {
             backbone: peering.backbone.clone(),
             bridges: peering.bridges.clone(),
@@ -41,7 +41,7 @@ impl ServerDirectory {
     }
 
     /// Ids for these peers; new ones are added. The backbone comes first.
-    pub fn ids(&self, addresses: &[Address]) -> Vec<PeerId> {
+    pub(crate) fn ids(&self, addresses: &[Address]) -> Vec<PeerId> {
         let known = &mut lock(&self.known).peers;
         let mut id = |address: &Address| {
             let at = known.iter().position(|it| it == address);
@@ -56,12 +56,12 @@ impl ServerDirectory {
     }
 
     /// The address of a peer.
-    pub fn peer(&self, peer: PeerId) -> Option<Address> {
+    pub(crate) fn peer(&self, peer: PeerId) -> Option<Address> {
         lock(&self.known).peers.get(peer.0 as usize).cloned()
     }
 
     /// The address of a bridge.
-    pub fn bridge(&self, bridge: BridgeId) -> Option<&Address> {
+    pub(crate) fn bridge(&self, bridge: BridgeId) -> Option<&Address> {
         self.bridges.get(bridge.0 as usize)
     }
 
@@ -79,7 +79,7 @@ impl ServerDirectory {
     }
 
     /// Stores a dial error, which is logged with the node's notice.
-    pub fn dial_failed(&self, target: DialTarget, why: String) {
+    pub(crate) fn dial_failed(&self, target: DialTarget, why: String) {
         let server = match target {
             DialTarget::Peer(peer) => format!("peer {}", self.peer_url(peer)),
             DialTarget::Bridge(bridge, _) => format!("bridge {}", self.bridge_url(bridge)),
@@ -89,7 +89,7 @@ impl ServerDirectory {
     }
 
     /// Logs a notice.
-    pub fn log(&self, notice: &Notice) {
+    pub(crate) fn log(&self, notice: &Notice) {
         match notice {
             // A bug in the server. Every test fails on it.
             Notice::Breach { .. } => tracing::error!("{notice}"),

@@ -11,9 +11,10 @@ use rustls::Stream;
 use super::fetch;
 use super::list::{self, MAX_LIST, PeerSource};
 use super::registry::{PeerRegistry, TOO_SLOW};
-use crate::config::{NamedUrl, Peering};
-use crate::inbox::Inbox;
-use crate::program::periodic::{self, RELOAD_INTERVAL, Trigger};
+use crate::base::inbox::Inbox;
+use crate::base::periodic;
+use crate::base::periodic::{RELOAD_INTERVAL, Trigger};
+use crate::peers::config::{NamedUrl, Peering};
 use crate::tls::peer_trust::SystemRoots;
 
 /// Sends the list of peers to the node, now and whenever it changes.

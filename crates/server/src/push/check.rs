@@ -1,7 +1,6 @@
 //! What `--check-config` says about the files of push.
 
-use crate::installation::data_directory;
-
+use crate::base::installation::data_directory;
 use crate::push::key::ServerKey;
 use crate::push::store::format;
 use crate::push::{KEY_FILE, SUBSCRIPTIONS_FILE};

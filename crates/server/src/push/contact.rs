@@ -2,18 +2,21 @@
 //!
 //! Apple rejects a token without a contact, and a token whose contact is in a private domain.
 
-use crate::config::Config;
+use crate::acme::config::AcmeConfig;
 
 /// The first public email address, or else the first public name of the server.
-pub(crate) fn contact(config: &Config, certificate_names: &[String]) -> String {
-    let acme = config.acme.as_ref();
+pub(crate) fn contact(
+    acme: Option<&AcmeConfig>,
+    certificate_names: &[String],
+    is_self_signed: bool,
+) -> String {
     let mut emails = acme.iter().flat_map(|acme| &acme.contacts);
     let is_usable = |email: &&String| email.rsplit('@').next().is_some_and(is_public);
     if let Some(email) = emails.find(is_usable) {
         return format!("mailto:{email}");
     }
     let domains = acme.iter().flat_map(|acme| &acme.domains);
-    let own = certificate_names.iter().filter(|_| !config.local_mode());
+    let own = certificate_names.iter().filter(|_| !is_self_signed);
     let names = domains.map(AsRef::as_ref).chain(own.map(String::as_str));
     let mut names = names.map(|name| name.trim_start_matches("*."));
     let name = names.find(|name| is_public(name)).unwrap_or("example.org");

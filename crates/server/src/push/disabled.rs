@@ -1,8 +1,9 @@
 //! Replaces push in a program without the feature `push`.
 
-use crate::inbox::Inbox;
-use crate::program::startup::Startup;
 use mles_sansio::push::{Input, Output};
+
+use super::Setup;
+use crate::base::inbox::Inbox;
 
 pub(crate) fn check_files() -> Vec<String> {
     Vec::new()
@@ -13,8 +14,8 @@ pub(crate) fn check_files() -> Vec<String> {
 pub(crate) enum Push {}
 
 impl Push {
-    pub(crate) fn start(ready: &Startup, _: &Inbox, _: std::time::Duration) -> Option<Self> {
-        if !ready.config.push_services.is_empty() {
+    pub(crate) fn start(setup: Setup, _: &Inbox, _: std::time::Duration) -> Option<Self> {
+        if !setup.services.is_empty() {
             tracing::warn!("--push-service has no effect: this program was built without push");
         }
         None

@@ -2,11 +2,11 @@
 
 use std::fs::File;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::{SERVICE, spawn};
-use mles_connection::http::Health;
 use mles_sansio::push::{Input, Services};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
@@ -17,12 +17,10 @@ use super::log::Log;
 use super::queue::Queue;
 use super::sender::Sender;
 use super::store::Store;
-use super::{KEY_FILE, SUBSCRIPTIONS_FILE};
-use crate::config::Config;
-use crate::inbox::Inbox;
-use crate::observe::metrics::{Meter, PushCounters};
-use crate::program::periodic::{self, Trigger};
-use crate::program::startup::Startup;
+use super::{KEY_FILE, SUBSCRIPTIONS_FILE, Setup};
+use crate::base::inbox::Inbox;
+use crate::base::periodic;
+use crate::base::periodic::Trigger;
 
 /// The files, while they belong to this server.
 #[derive(Debug)]
@@ -42,23 +40,17 @@ pub(super) struct Opener {
     pub(super) queue: Arc<Queue>,
     pub(super) log: Arc<Log>,
     directory: PathBuf,
-    config: Arc<Config>,
-    host_names: Vec<String>,
-    meter: Arc<Meter>,
-    health: Arc<Health>,
+    setup: Setup,
     inbox: Inbox,
 }
 
 impl Opener {
-    pub(super) fn new(ready: &Startup, directory: PathBuf, inbox: &Inbox) -> Self {
+    pub(super) fn new(setup: Setup, directory: PathBuf, inbox: &Inbox) -> Self {
         Self {
             queue: Arc::default(),
             log: Arc::default(),
             directory,
-            config: ready.config.clone(),
-            host_names: ready.certificates.host_names(),
-            meter: ready.meter.clone(),
-            health: ready.admission.health.clone(),
+            setup,
             inbox: inbox.clone(),
         }
     }
@@ -80,10 +72,10 @@ impl Opener {
             return Err(why);
         }
         tracing::warn!("no push notifications: {why}");
-        let services = Services::new(self.config.push_services.clone());
+        let services = Services::new(self.setup.services.clone());
         if patience == Duration::MAX {
             // Pages must not conclude that notifications have ended (N1.5).
-            self.health.set_push_services(&services.patterns());
+            self.setup.health.set_push_services(&services.patterns());
         }
         // The takeover reports a file that cannot be read.
         if let Ok(Store { server_id, .. }) = Store::open(
@@ -120,18 +112,18 @@ impl Opener {
         if flock(&directory, FlockOperation::NonBlockingLockExclusive) == Err(Errno::WOULDBLOCK) {
             return Ok(false);
         }
-        let counters = Arc::new(PushCounters::default());
+        let counters = &self.setup.counters;
         let path = self.directory.join(SUBSCRIPTIONS_FILE);
-        let store = Arc::new(Store::open(
-            path,
-            self.config.peering.is_on(),
-            counters.clone(),
-        )?);
+        let store = Arc::new(Store::open(path, self.setup.has_peers, counters.clone())?);
         let (stored, server_id) = (store.subscriptions(), store.server_id);
         let key = ServerKey::open(&self.directory.join(KEY_FILE), !stored.is_empty())?;
         let public_key = key.public();
 
-        let contact = contact(&self.config, &self.host_names);
+        let contact = contact(
+            self.setup.acme.as_ref(),
+            &self.setup.host_names,
+            self.setup.is_self_signed,
+        );
         let sender = Sender::new(key, contact, self.queue.clone(), counters.clone());
         let (writer, ended) = (store.clone(), self.log.clone());
         let no_thread = |error| format!("cannot start a thread: {error}");
@@ -144,15 +136,15 @@ impl Opener {
             store,
             _directory: directory,
         });
-        self.meter.set_push(counters);
-        let services = Services::new(self.config.push_services.clone());
-        self.health.set_push_services(&services.patterns());
+        counters.is_on.store(true, Ordering::Relaxed);
+        let services = Services::new(self.setup.services.clone());
+        self.setup.health.set_push_services(&services.patterns());
         self.inbox.send(Input::Enable {
             services,
             server_id,
             stored,
         });
-        self.health.set_push_key(public_key);
+        self.setup.health.set_push_key(public_key);
         Ok(true)
     }
 }

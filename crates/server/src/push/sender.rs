@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::observe::metrics::PushCounters;
 use mles_common::tls::client_trust::provider;
+use mles_sansio::push::Input;
 use ureq::Agent;
 use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
-use crate::inbox::Inbox;
+use crate::base::inbox::Inbox;
+use crate::push::counters::PushCounters;
 use crate::push::encryption::{encrypt, plaintext};
 use crate::push::key::ServerKey;
 use crate::push::log::LogLimit;
 use crate::push::queue::{Content, Job, Queue};
 use crate::push::reply::{Reply, origin, printable, retry_delay};
 use crate::push::store::Store;
-use mles_sansio::push::Input;
 
 pub(crate) struct Sender {
     key: ServerKey,

@@ -5,17 +5,17 @@ use std::os::unix::fs::DirBuilderExt;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use crate::installation::data_directory;
-use crate::program::periodic::Trigger;
-use crate::program::startup::Startup;
 use mles_sansio::history::Deletion;
 use mles_sansio::push::{Cause, Input, Output, Subscription};
 
+use super::Setup;
 use super::log::Log;
 use super::opening::{Files, Opener};
 use super::queue::{Content, Job, Queue};
 use super::store::Store;
-use crate::inbox::Inbox;
+use crate::base::inbox::Inbox;
+use crate::base::installation::data_directory;
+use crate::base::periodic::Trigger;
 
 /// The node's end of push.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ impl Push {
     /// without push. The node gets its inputs from `inbox`, beginning with [`Input::Enable`].
     ///
     /// If another server has the files, this one takes them over if they become free within `patience`.
-    pub(crate) fn start(ready: &Startup, inbox: &Inbox, patience: Duration) -> Option<Self> {
+    pub(crate) fn start(setup: Setup, inbox: &Inbox, patience: Duration) -> Option<Self> {
         let Some(directory) = data_directory(&|name| std::env::var_os(name)) else {
             tracing::debug!("no push notifications: neither XDG_DATA_HOME nor HOME is set");
             return None;
@@ -51,7 +51,7 @@ impl Push {
             );
             return None;
         }
-        let (opener, files) = (Opener::new(ready, directory, inbox), Arc::default());
+        let (opener, files) = (Opener::new(setup, directory, inbox), Arc::default());
         let (queue, log) = (opener.queue.clone(), opener.log.clone());
         let retry = opener.start(&files, patience);
         Some(Self {

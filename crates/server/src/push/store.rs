@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::observe::metrics::PushCounters;
 use mles_common::io::file::replace;
 use mles_common::io::random;
 use mles_common::io::thread::lock;
 use mles_sansio::push::{Stored, Subscription};
 
+use crate::push::counters::PushCounters;
 use crate::push::queue::{Id, id};
 
 pub(crate) mod format;

@@ -1,11 +1,10 @@
-use data_encoding::BASE64URL_NOPAD;
-use serde_json::{Value, json};
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
+use data_encoding::BASE64URL_NOPAD;
 use mles_sansio::push::{Services, Stored, Subscription};
+use serde_json::{Value, json};
 
 use super::contact::contact;
 use super::counters::PushCounters;
@@ -268,8 +267,11 @@ fn the_contact_is_never_a_local_name() {
         ("", "laptop.a.net", "https://example.org"),
     ] {
         let args = ["mles"].into_iter().chain(options.split_whitespace());
-        let config = crate::config::tests::load_config(args.map(Into::into), &|_| None).unwrap();
+        let config = crate::settings::tests::load_config(args.map(Into::into), &|_| None).unwrap();
         let names: Vec<_> = names.split(' ').map(str::to_owned).collect();
-        assert_eq!(contact(&config, &names), expected);
+        assert_eq!(
+            contact(config.acme.as_ref(), &names, config.local_mode()),
+            expected
+        );
     }
 }

@@ -17,19 +17,19 @@
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 
-use crate::control::SettingsCopyStatus;
+use crate::replicas::status::SettingsCopyStatus;
 
 mod callers;
-pub(crate) mod client;
+pub mod client;
 mod config;
-pub(crate) mod copy;
-pub(crate) mod follower;
+pub mod copy;
+pub mod follower;
 pub(crate) mod fuzz;
-pub(crate) mod invitation;
-pub(crate) mod list;
-pub(crate) mod receipts;
+pub mod invitation;
+pub mod list;
+pub mod receipts;
 pub(crate) mod service;
-pub(crate) mod wire;
+pub mod wire;
 
 pub(crate) use follower::Follower;
 pub(crate) use service::Replicas;

@@ -6,25 +6,27 @@
 //! | `record` | the file that lists the replicas across restarts |
 //! | `report` | the figures and the problems for the status and the metrics |
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use mles_sansio::history::Input;
 use mles_sansio::internal::protection::Profile;
-
-use crate::config::Settings;
-use crate::control::NodeHandle;
-use crate::history::base::counters::HistoryFile;
-use crate::inbox::Inbox;
-use crate::program::periodic::{self, Trigger};
 use partners::Partner;
 use record::Record;
-pub(crate) use report::{INCOMPLETE, Report, complete_until};
+pub(crate) use report::Report;
+pub use report::{INCOMPLETE, complete_until};
+
+use crate::base::inbox::Inbox;
+use crate::base::node_handle::NodeHandle;
+use crate::base::periodic;
+use crate::base::periodic::Trigger;
+use crate::history::base::counters::HistoryFile;
+use crate::history::config::ArchiveSettings;
 
 mod partners;
-pub(crate) mod record;
+pub mod record;
 mod report;
 #[cfg(test)]
 mod tests;
@@ -47,16 +49,16 @@ pub(crate) struct Monitor {
 impl Monitor {
     /// `None` without an archive. `invited_as` is the name in an invited replica's invitation.
     pub(crate) fn new(
-        settings: &Settings,
+        archive: &ArchiveSettings,
+        history_file: Option<&Path>,
         invited_as: Option<&str>,
         history: &Arc<HistoryFile>,
         inbox: &Inbox,
     ) -> Option<Arc<Self>> {
-        let archive = &settings.archive;
         if archive.retentions.keeps_nothing() || archive.server.is_some() {
             return None;
         }
-        let path = record::path(settings.config.history_file.as_ref()?);
+        let path = record::path(history_file?);
         let saved = Record::read(&path);
         let mut record = saved.clone().unwrap_or_default();
         if invited_as.is_some() && record.is_invited == Some(false) {
@@ -66,7 +68,7 @@ impl Monitor {
         let name = invited_as.map(str::to_owned).or(record.name);
         let mut own = Profile::default();
         own.name = name.unwrap_or_else(|| record::default_name(&path)).into();
-        own.is_closed = settings.config.has_keys() || invited_as.is_some();
+        own.is_closed = archive.is_closed;
         own.keep_bytes = archive.bytes;
         let report = Report {
             own,

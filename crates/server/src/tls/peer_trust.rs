@@ -87,7 +87,7 @@ impl PeerTrust {
         current.configs = Default::default();
     }
 
-    pub(crate) fn vouched(&self) -> Option<[u8; 32]> {
+    pub fn vouched(&self) -> Option<[u8; 32]> {
         lock(&self.current).vouched
     }
 

@@ -19,7 +19,6 @@ use rustix::fs::{FlockOperation, flock};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer, ServerName};
 
-pub use crate::installation::data_directory;
 use crate::tls::Pin;
 use crate::tls::server::{Identity, since_1970};
 
@@ -200,10 +199,7 @@ pub fn kept_certificates(directory: &Path) -> Vec<CertificateDer<'static>> {
 }
 
 /// The pin of the key that [`local_certificate`] uses for these names. `None` if there is no key yet.
-pub(crate) fn kept_pin(
-    directory: &Path,
-    others: &[ServerName<'static>],
-) -> Result<Option<Pin>, String> {
+pub fn kept_pin(directory: &Path, others: &[ServerName<'static>]) -> Result<Option<Pin>, String> {
     let (required, now) = (required_names(others), SystemTime::now());
     let files = Files::choose(directory, &required, now);
     let path = files.path.display();
@@ -226,7 +222,7 @@ pub(crate) fn kept_pin(
 }
 
 /// The pin of a kept certificate that is valid for this name.
-pub(crate) fn pin_for_name(directory: &Path, name: &ServerName<'static>) -> Option<Pin> {
+pub fn pin_for_name(directory: &Path, name: &ServerName<'static>) -> Option<Pin> {
     let covering = |file| {
         load(
             &directory.join(file),
@@ -274,7 +270,7 @@ fn names(host: Option<&str>) -> Vec<ServerName<'static>> {
 }
 
 /// The names without which a kept certificate is replaced.
-pub(crate) fn required_names(others: &[ServerName<'static>]) -> Vec<ServerName<'static>> {
+pub fn required_names(others: &[ServerName<'static>]) -> Vec<ServerName<'static>> {
     with_others(names(None), others)
 }
 

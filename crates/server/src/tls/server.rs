@@ -23,9 +23,10 @@ use x509_parser::time::ASN1Time;
 mod identities;
 mod key_groups;
 
-pub use crate::tls::files::load_identity;
 pub use identities::CertificateResolver;
 pub(crate) use key_groups::note_preference;
+
+pub use crate::tls::files::load_identity;
 
 /// A certificate chain with its private key. `Debug` shows only the fingerprint.
 #[derive(Clone)]
@@ -85,7 +86,7 @@ impl Identity {
     }
 
     /// The time in which the certificate is valid; it does not begin before 1970.
-    pub fn validity(&self) -> Range<SystemTime> {
+    pub(crate) fn validity(&self) -> Range<SystemTime> {
         self.validity.clone()
     }
 

@@ -16,7 +16,7 @@ pub struct WebConfig {
     /// The directory with a folder for each site.
     pub root: Option<PathBuf>,
     /// Memory for compressed files, in MB.
-    pub compression_cache: u32,
+    pub(crate) compression_cache: u32,
     /// Whether other sites may read the files.
     pub cors: bool,
     /// Headers of files. An empty value removes one.
@@ -29,7 +29,7 @@ pub struct WebConfig {
 
 impl WebConfig {
     /// Whether there is anything to serve but the page of channels.
-    pub fn is_on(&self) -> bool {
+    pub(crate) fn is_on(&self) -> bool {
         self.root.is_some() || !self.proxies.is_empty()
     }
 

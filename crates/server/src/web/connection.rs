@@ -13,7 +13,7 @@ use socket2::{SockRef, Socket, TcpKeepalive};
 use crate::web::buffered::Buffered;
 
 /// The connection to a client.
-pub type Connection<'c> = Transport<&'c TcpStream>;
+pub(crate) type Connection<'c> = Transport<&'c TcpStream>;
 
 /// The connection to a client, with what was received and is not consumed.
 pub(crate) type Input<'i, 'c> = Buffered<&'i mut Connection<'c>>;
@@ -23,7 +23,7 @@ pub(crate) type Input<'i, 'c> = Buffered<&'i mut Connection<'c>>;
 /// If the socket is in blocking mode, reads and writes wait until the timeout. Otherwise, a write may leave a part of the
 /// bytes to TLS: flush them when the socket has room.
 #[derive(Debug)]
-pub struct Transport<S> {
+pub(crate) struct Transport<S> {
     pub(crate) socket: S,
     pub(crate) tls: Tls,
     /// The last timeout that was set.
@@ -32,7 +32,7 @@ pub struct Transport<S> {
 
 impl<S: AsFd> Transport<S> {
     /// The socket must be in blocking mode, and the TLS handshake complete.
-    pub fn new(socket: S, tls: Tls) -> Self {
+    pub(crate) fn new(socket: S, tls: Tls) -> Self {
         Self {
             socket,
             tls,
@@ -42,7 +42,7 @@ impl<S: AsFd> Transport<S> {
 
     /// Whether the connection uses TLS.
     #[must_use]
-    pub fn is_encrypted(&self) -> bool {
+    pub(crate) fn is_encrypted(&self) -> bool {
         !matches!(self.tls, Tls::None)
     }
 

@@ -34,7 +34,7 @@ impl fmt::Debug for Request<'_, '_> {
 
 /// The response to a request. The connection adds `Date` if there is none, `Connection`, and the headers that frame the
 /// body.
-pub type Response = http::Response<Body>;
+pub(crate) type Response = http::Response<Body>;
 
 /// The body of a response.
 pub enum Body {

@@ -2,7 +2,7 @@
 //!
 //! ```no_run
 //! # fn main() -> Result<(), String> {
-//! use mles_server::web::proxy::Proxies;
+//! use crate::web::proxy::Proxies;
 //!
 //! let rules = ["/api=http://127.0.0.1:3000".parse()?, "/admin=http://unix:/run/admin.sock".parse()?];
 //! let proxies = Proxies::new(&rules)?;
@@ -33,21 +33,20 @@ use std::io::ErrorKind;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::config::{Place, ProxyRule, Target};
+pub use exchange::UpstreamBody;
 use exchange::{Failure, exchange};
+pub(crate) use link::Link;
 use link::Pool;
 use mles_common::io::thread::lock;
 use mles_common::tls::client_trust::{Trust, TrustHints, client_config};
 use rustls::ClientConfig;
 
 use crate::web::message::{Request, Response, is_read, query, redirect_to_folder};
-
-pub use exchange::UpstreamBody;
-pub(crate) use link::Link;
+use crate::web::proxy::rule::{Place, ProxyRule, Target};
 
 /// A rule: where requests under a path go. Clones share their connections.
 #[derive(Clone, Debug)]
-pub struct Proxy {
+pub(crate) struct Proxy {
     rule: Arc<ProxyRule>,
     tls: Option<Arc<ClientConfig>>,
     /// Time until a response begins.
@@ -62,7 +61,7 @@ impl Proxy {
     ///
     /// # Errors
     /// One line that says what to do: the system trusts none.
-    pub fn new(rule: &ProxyRule) -> Result<Self, String> {
+    pub(crate) fn new(rule: &ProxyRule) -> Result<Self, String> {
         let proxy = Self {
             rule: Arc::new(rule.clone()),
             tls: None,
@@ -80,14 +79,14 @@ impl Proxy {
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn trust(mut self, trust: &Trust) -> Result<Self, String> {
+    pub(crate) fn trust(mut self, trust: &Trust) -> Result<Self, String> {
         self.tls = Some(client_config(trust, TrustHints::LIBRARY)?);
         self.pool = Arc::default();
         Ok(self)
     }
 
     /// Answers a request if its path is under the prefix of this rule.
-    pub fn respond(&self, request: &mut Request<'_, '_>) -> Option<Response> {
+    pub(crate) fn respond(&self, request: &mut Request<'_, '_>) -> Option<Response> {
         let head = request.head;
         let rest = below(head.path(), &self.rule.prefix)?;
         if !is_plain(rest) {

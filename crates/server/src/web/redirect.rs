@@ -4,8 +4,6 @@ use std::io;
 use std::net::{IpAddr, TcpStream};
 use std::sync::Arc;
 
-use crate::config::Listen;
-use crate::program::listen;
 use mles_connection::accept::{Listener, Listening};
 use mles_connection::admission::{Accepted, Admission};
 use mles_connection::http::{Health, below_page};
@@ -18,7 +16,7 @@ use crate::web::requests::{Reply, Service, Timeouts};
 use crate::web::spawn;
 
 /// What port 80 answers.
-pub struct Redirect {
+pub(crate) struct Redirect {
     /// Whether a host name, in lower case, is one of this server.
     pub is_known: Box<dyn Fn(&str) -> bool + Send + Sync>,
     /// The port of `https://`.
@@ -37,23 +35,21 @@ impl std::fmt::Debug for Redirect {
 }
 
 impl Redirect {
-    /// Listens on this port of all addresses, with a thread for each connection, until the process ends. `admission` is that
+    /// Serves these sockets, with a thread for each connection, until the process ends. `admission` is that
     /// of the TLS port, which counts the responses.
     ///
     /// # Errors
     /// One line that says what to do.
-    pub fn start(
+    pub(crate) fn start(
         self,
-        port: u16,
+        listeners: Vec<std::net::TcpListener>,
         admission: &Arc<Admission>,
         has_ntfy: bool,
     ) -> Result<(), String> {
-        let name = |line: String| line.replace("--port", "--redirect-port");
-        let bound = listen::bind(&Listen::Everywhere { port }).map_err(name)?;
         let redirect = Arc::new(self);
         // The same limits as on the TLS port, but counted apart.
         let own = Arc::new(Admission::new(admission.limits, 1, Health::default()));
-        for listener in bound.listeners {
+        for listener in listeners {
             let (redirect, admission, own) = (redirect.clone(), admission.clone(), own.clone());
             let take = move |stream, client: IpAddr| {
                 let client = client.to_canonical();

@@ -43,7 +43,7 @@ type Matcher = fn(&Head<'_>) -> bool;
 type Handler = fn(&Context<'_>, &mut Request<'_, '_>) -> Option<Reply>;
 
 /// Whether the first request of a connection needs a web thread, on a server without optional routes.
-pub(super) fn needs_thread(head: &Head<'_>) -> bool {
+pub(crate) fn needs_thread(head: &Head<'_>) -> bool {
     let first = ROUTES.iter().find(|route| match route {
         BuiltIn(matches, _) | Threaded(matches, _) => matches(head),
         Optional(_) => false,

@@ -21,8 +21,6 @@ use std::io;
 use std::path::Path;
 use std::sync::Mutex;
 
-use crate::config::WebConfig;
-use crate::observe::refusals::Cause;
 use coding::Variant;
 use files::Files;
 use headers::{Headers, METHODS};
@@ -33,6 +31,8 @@ use root::{Folder, Located, Root, is_missing};
 use rustix::io::Errno;
 use target::{Rejected, Target};
 
+use crate::base::refusals::Cause;
+use crate::web::config::WebConfig;
 use crate::web::message::{Request, Response, is_read, redirect_to_folder};
 
 mod cache;
@@ -50,7 +50,7 @@ mod version;
 
 /// The sites. All connections share them.
 #[derive(Debug)]
-pub struct Sites {
+pub(crate) struct Sites {
     root: Root,
     files: Files,
     headers: Headers,
@@ -70,7 +70,7 @@ impl Sites {
     ///
     /// # Errors
     /// The folder can't be read.
-    pub fn new(root: &Path, settings: &WebConfig) -> Result<Self, String> {
+    pub(crate) fn new(root: &Path, settings: &WebConfig) -> Result<Self, String> {
         let headers = Headers::new(settings.cors, &settings.headers);
         let root = Root::open(root.to_owned()).map_err(|error| {
             let shown = root.display();
@@ -87,7 +87,7 @@ impl Sites {
 
     /// Log lines that name the sites without a start page. Their address shows the chat page.
     #[must_use]
-    pub fn without_start_page(&self) -> Vec<String> {
+    pub(crate) fn without_start_page(&self) -> Vec<String> {
         let folder = self.root.folder();
         let has_page = |site: &&Path| matches!(folder.start_page(site), Ok(Some(_)));
         let (with, mut without): (Vec<_>, Vec<_>) = folder.sites().partition(has_page);
@@ -109,7 +109,7 @@ impl Sites {
     ///
     /// The thread may compress a file, for which it needs a stack of 128 KiB.
     #[must_use]
-    pub fn respond(&self, request: &Request<'_, '_>) -> Option<Response> {
+    pub(crate) fn respond(&self, request: &Request<'_, '_>) -> Option<Response> {
         let folder = self.root.folder();
         let site = folder.site(host(request)?)?;
         let response = match Target::parse(request.head.path()) {
@@ -160,7 +160,7 @@ impl Sites {
 
     /// The response if nothing else has one: the `404.html` of the site, or a sentence.
     #[must_use]
-    pub fn not_found(&self, request: &Request<'_, '_>) -> Response {
+    pub(crate) fn not_found(&self, request: &Request<'_, '_>) -> Response {
         let plain = || Response::text(404, "There is nothing at this address.");
         let response = self.error_page(request).unwrap_or_else(plain);
         self.headers.complete(response, request.encrypted)

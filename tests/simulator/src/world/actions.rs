@@ -2,7 +2,7 @@
 
 use mles_sansio::client::ClientInput;
 use mles_server::history::contents;
-use mles_server::internal::check;
+use mles_server::history::contents::check::check;
 
 use super::network::End;
 use super::{Detail, Event, World};

@@ -5,7 +5,8 @@ use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
 
 use fastrand::Rng;
-use mles_server::internal::{Services, check};
+use mles_server::history::contents::check::check;
+use mles_server::run::stepped::Services;
 use rusqlite::{Connection, OpenFlags};
 
 use super::protection::CONFIRM_TIME;

@@ -9,8 +9,8 @@ use mles_sansio::{
     Nonces, Output, PeerId, Role, Source,
 };
 use mles_server::SideEffect;
-use mles_server::internal::Services;
 use mles_server::peers::registry::DialTarget;
+use mles_server::run::stepped::Services;
 
 use super::monitors::Observer;
 use super::network::{End, Packet};

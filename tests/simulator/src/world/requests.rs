@@ -5,7 +5,7 @@ use mles_sansio::internal::PageRequest;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Frame};
 use mles_server::history::contents;
-use mles_server::internal::Services;
+use mles_server::run::stepped::Services;
 
 use super::World;
 use super::servers::secret;

@@ -9,7 +9,8 @@ use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{Retention, Retentions};
 use mles_sansio::{Config, Input, NodeId, PeerId};
 use mles_server::Node;
-use mles_server::internal::{Next, Services, start_stepped};
+use mles_server::history::writer::Next;
+use mles_server::run::stepped::{Services, start};
 
 use super::actors::server_key;
 use super::network::End;
@@ -170,7 +171,7 @@ impl World<'_> {
         let seed = self.seed(server, generation);
         let bytes = self.setup.limits.archive_bytes.unwrap_or(4 << 30);
         let started = machine.with_disk(|| {
-            start_stepped(
+            start(
                 config,
                 &seed,
                 machine.file(),

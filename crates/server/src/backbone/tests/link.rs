@@ -1,6 +1,5 @@
 //! Two servers on one engine, and what ends their links.
 
-use crate::backbone::address::EngineAddress;
 use mles_sansio::NodeId;
 use rustix::process::Signal;
 
@@ -8,6 +7,7 @@ use super::peer::{Peer, Received, backbone};
 use super::process::{Engine, soon};
 use crate::backbone::greeting::greet;
 use crate::backbone::resp::Value;
+use crate::peers::backbone_address::EngineAddress;
 
 fn message(text: &str) -> Received {
     Received::Message(text.to_owned())

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::backbone::address::EngineAddress;
-
 use crate::backbone::connection::Connection;
 use crate::backbone::resp::{Value, request};
 use crate::backbone::{Backbone, Limits};
+use crate::peers::backbone_address::EngineAddress;
 
 /// A process that ends with the test.
 pub(super) struct Engine {

@@ -10,7 +10,7 @@ use super::platform::Machine;
 
 /// Set by the thread that writes the file: the state, and since when a message waits to be written.
 #[derive(Debug, Default)]
-pub struct HistoryFile(Mutex<(HistoryFileState, Option<Instant>)>, Mutex<Health>);
+pub(crate) struct HistoryFile(Mutex<(HistoryFileState, Option<Instant>)>, Mutex<Health>);
 
 /// The values at one moment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,19 +27,19 @@ pub(crate) struct HistoryFileState {
 
 impl HistoryFile {
     /// The size of the file, and the number of messages so far that could not be written at first.
-    pub fn set(&self, bytes: u64, missed: u64) {
+    pub(crate) fn set(&self, bytes: u64, missed: u64) {
         let (state, _) = &mut *lock(&self.0);
         (state.bytes, state.missed) = (bytes, missed);
     }
 
     /// Since when a message waits to be written, if one does. A wait that goes on keeps its start.
-    pub fn set_waiting(&self, since: Option<Instant>) {
+    pub(crate) fn set_waiting(&self, since: Option<Instant>) {
         let (_, waiting) = &mut *lock(&self.0);
         *waiting = since.map(|since| waiting.unwrap_or(since));
     }
 
     /// Records whether the thread that writes the file is running.
-    pub fn set_open(&self, is_open: bool) {
+    pub(crate) fn set_open(&self, is_open: bool) {
         lock(&self.0).0.is_open = is_open;
     }
 

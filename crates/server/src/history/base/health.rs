@@ -13,7 +13,7 @@ use super::platform::Machine;
 pub(crate) const DAMAGED: &str = ".damaged";
 
 /// With less free disk space, no further payload file is written, in bytes.
-pub(crate) const FREE_MIN: u64 = 256 << 20;
+pub const FREE_MIN: u64 = 256 << 20;
 
 /// What the writer and the readers have found. Reporting it needs no query, so it works even if the file does not.
 #[derive(Clone, Debug, Default)]

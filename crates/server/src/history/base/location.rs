@@ -14,7 +14,7 @@ pub(crate) const PENDING: &str = "pending";
 const LINKS_MAX: usize = 40;
 
 /// The file that a path leads to, even if that file does not exist yet. Rename or replace this file, never the link.
-pub(crate) fn target(path: &Path) -> PathBuf {
+pub fn target(path: &Path) -> PathBuf {
     let mut path = path.to_owned();
     for _ in 0..LINKS_MAX {
         let Ok(next) = path.read_link() else { break };
@@ -36,7 +36,7 @@ pub(crate) fn lock_of(path: &Path) -> PathBuf {
 
 /// The folder of the payloads that are stored apart. It is beside the target, unless there is one beside the link,
 /// where version 0.2 has created it.
-pub(crate) fn folder_of(path: &Path) -> PathBuf {
+pub fn folder_of(path: &Path) -> PathBuf {
     let beside_link = with_suffix(path, "-files");
     match beside_link.exists() {
         true => beside_link,

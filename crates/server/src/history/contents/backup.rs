@@ -12,13 +12,13 @@ use rustix::io::Errno;
 
 use super::snapshot::{Snapshot, sync_folder};
 use super::source::{open, with_path};
-use crate::disk::{Disk, RESERVE};
+use crate::base::disk::{Disk, RESERVE};
+use crate::base::user::User;
 use crate::history::base::location::{directory_of, folder_of, log_of};
 use crate::history::base::progress::OnProgress;
 use crate::history::file::sql::number;
 use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
-use crate::user::User;
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
 pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec<String>, String> {

@@ -25,7 +25,6 @@ const NAMED_MAX: usize = 3;
 
 /// What a file contains, and what is wrong with it.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Checked {
     /// Readable rows of the history, with joins.
     pub recent: u64,

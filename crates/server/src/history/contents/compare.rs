@@ -17,7 +17,7 @@ const FIND_ARCHIVED: &str = "SELECT 1 FROM archived \
 
 /// The number of messages in `old` that `new` neither contains nor has deleted. An archive can be
 /// larger than the memory, so only the deletions and the ids of the windows are loaded.
-pub(crate) fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
+pub fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
     let old_file = open(old)?;
     let mut deletions = Vec::new();
     redelete::read(new, &mut deletions)?;

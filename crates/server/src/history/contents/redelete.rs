@@ -23,7 +23,7 @@ use crate::history::file::trouble::Trouble;
 use crate::history::file::wal;
 
 /// Adds the deletions of a file to `found`. After an error, it has added those that are readable.
-pub(crate) fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
+pub fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
     let log = wal::check(path);
     let connection = open(path)?;
     let records = read_deletions(&connection, &mut |input| {
@@ -59,11 +59,7 @@ fn read_tombstones(connection: &Connection, found: &mut Vec<Deletion>) -> Result
 }
 
 /// Deletes messages in a file that no server uses. Returns the number of deletions that were new to the file.
-pub(crate) fn apply(
-    path: &Path,
-    deletions: &[Deletion],
-    retentions: &Retentions,
-) -> Result<u64, Trouble> {
+pub fn apply(path: &Path, deletions: &[Deletion], retentions: &Retentions) -> Result<u64, Trouble> {
     let connection = connect(path)?;
     connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")?;
     create_tables(&connection)?;

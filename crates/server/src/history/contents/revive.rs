@@ -30,11 +30,7 @@ const REFERENCES: [&str; 4] = ["(replies to", "(corrects", "(takes back", "(reac
 
 /// Moves messages out of the reach of `deletions`, in a verified file that no server uses. Returns their number.
 /// After an error, the file must be discarded.
-pub(crate) fn apply(
-    path: &Path,
-    deletions: &[Deletion],
-    mut used: UsedIds,
-) -> Result<u64, Trouble> {
+pub fn apply(path: &Path, deletions: &[Deletion], mut used: UsedIds) -> Result<u64, Trouble> {
     used.read(path, deletions)?;
     let mut own = Vec::new();
     redelete::read(path, &mut own)?;
@@ -246,11 +242,11 @@ fn successor(server: u64) -> NodeId {
 
 /// Ids of messages, among them all that earlier restores have revived.
 #[derive(Default)]
-pub(crate) struct UsedIds(HashMap<(Name, u64), BTreeSet<u64>>);
+pub struct UsedIds(HashMap<(Name, u64), BTreeSet<u64>>);
 
 impl UsedIds {
     /// Adds the ids of a file. In the archive, it reads only the origins that deleted messages can move to.
-    pub(crate) fn read(&mut self, path: &Path, deletions: &[Deletion]) -> Result<(), Trouble> {
+    pub fn read(&mut self, path: &Path, deletions: &[Deletion]) -> Result<(), Trouble> {
         let connection = open(path)?;
         let mut select = connection.prepare(
             "SELECT name, origin, seq FROM entry JOIN channel ON channel.id = entry.channel",

@@ -14,6 +14,7 @@ use rustix::io::Errno;
 
 use super::check::{Checked, Inspection};
 use super::source::open;
+use crate::base::user::User;
 use crate::history::base::location::{directory_of, folder_of, lock_of, log_of};
 use crate::history::base::platform::Machine;
 use crate::history::base::progress::{OnProgress, Progress};
@@ -25,14 +26,13 @@ use crate::history::file::sql::{PAGE_SIZE, number};
 use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::{vacuum, wal};
-use crate::user::User;
 
 /// Limit on the payload files that a report names.
 const NAMED_MAX: usize = 20;
 
 const NO_ROOM: &str = "the disk has too little free space";
 
-pub(crate) struct Snapshot<'a> {
+pub struct Snapshot<'a> {
     pub(crate) original: &'a Path,
     /// The user who opens the original's files. The current user writes the copy.
     pub(crate) reader: &'a User,
@@ -47,17 +47,17 @@ pub(crate) struct Snapshot<'a> {
 
 /// What a copy contains, and what it lacks.
 #[derive(Default)]
-pub(crate) struct Copied {
-    pub(crate) checked: Checked,
+pub struct Copied {
+    pub checked: Checked,
     /// The damage in the original database, if the copy is a salvage.
-    pub(crate) salvaged: Option<String>,
+    pub salvaged: Option<String>,
     lost_payloads: u64,
     first_lost: Vec<String>,
 }
 
 impl Copied {
     /// One line for each kind of damage in the original.
-    pub(crate) fn damage(&self, original: &Path) -> Vec<String> {
+    pub fn damage(&self, original: &Path) -> Vec<String> {
         let folder = folder_of(original);
         let folder = folder.display();
         let named = self.first_lost.join(", ");
@@ -127,7 +127,7 @@ impl Snapshot<'_> {
     }
 
     /// Verifies or salvages a raw copy where it is, so that the disk needs room for only one copy.
-    pub(crate) fn adopt(copy: &Path, progress: OnProgress<'_>) -> Result<Copied, Trouble> {
+    pub fn adopt(copy: &Path, progress: OnProgress<'_>) -> Result<Copied, Trouble> {
         let snapshot = Snapshot {
             original: copy,
             reader: &User::current(),
@@ -336,7 +336,7 @@ fn salvage_in_place(file: &Path) -> Result<(), Trouble> {
 }
 
 /// Unreadable pages become zeros.
-pub(crate) fn copy_readable(from: &File, to: &Path) -> io::Result<()> {
+pub fn copy_readable(from: &File, to: &Path) -> io::Result<()> {
     let to = create_private(to)?;
     let length = from.metadata()?.len();
     to.set_len(length)?;
@@ -369,7 +369,7 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
 }
 
 /// Also creates the missing folders above it.
-pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
@@ -381,7 +381,7 @@ pub(crate) fn sync_and_uncache(file: &File) -> io::Result<()> {
     Ok(())
 }
 
-pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
+pub fn sync_folder(path: &Path) -> io::Result<()> {
     match rustix::fs::fsync(File::open(path)?) {
         // Some network disks can't sync a folder.
         Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),

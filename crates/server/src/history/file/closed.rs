@@ -24,7 +24,7 @@ pub(crate) fn mark(connection: &Connection) -> Result<(), Trouble> {
 }
 
 /// Sets or removes the mark of a file that no server is using.
-pub(crate) fn set(path: &Path, is_closed: bool) -> Result<(), Trouble> {
+pub fn set(path: &Path, is_closed: bool) -> Result<(), Trouble> {
     let connection = connect(path)?;
     match is_closed {
         true => mark(&connection),

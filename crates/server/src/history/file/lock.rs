@@ -13,7 +13,7 @@ use crate::history::base::location::{explain, lock_of, log_of};
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
-pub(crate) struct Lock {
+pub struct Lock {
     /// `…-lock`, beside the database.
     own: File,
     log: PathBuf,
@@ -54,7 +54,7 @@ impl Lock {
     }
 
     /// Whether a server has the lock.
-    pub(crate) fn is_taken(path: &Path) -> bool {
+    pub fn is_taken(path: &Path) -> bool {
         let [own, beside_link] = lock_files(path);
         [&own, &beside_link, path].into_iter().any(|file| {
             let file = File::open(file).map_err(Trouble::from);

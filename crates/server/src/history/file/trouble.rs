@@ -6,7 +6,7 @@ use rusqlite::ErrorCode;
 
 /// Why a file can't be used.
 #[derive(Debug)]
-pub(crate) enum Trouble {
+pub enum Trouble {
     /// A part of it is unreadable or altered. It has to be salvaged.
     Damaged(String),
     /// It belongs to another program, or to a later version. It must not be changed.

@@ -10,9 +10,9 @@ use mles_sansio::history::{Backlog as Level, Loss};
 use mles_sansio::{DateCorrection, Name, NodeId};
 
 use super::waiter::Waiter;
+use crate::base::budgets::Budgets;
 use crate::history::base::changes::{Missed, Stored, Turn, correct};
 use crate::history::base::platform::Scale;
-use crate::memory::Budgets;
 
 /// The cost in bytes at which all senders are paused (V4.7).
 const FULL: u64 = 32 << 20;

@@ -8,11 +8,11 @@ use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, 
 
 use super::{Batch, Queue};
 use crate::Node;
+use crate::base::budgets::Budgets;
+use crate::base::inbox::Inbox;
 use crate::history::base::changes::Stored;
 use crate::history::base::platform::{Machine, Platform};
 use crate::history::readers::flush::flush;
-use crate::inbox::Inbox;
-use crate::memory::Budgets;
 
 fn stored(number: u64, bytes: usize) -> Stored {
     let entry = Entry {

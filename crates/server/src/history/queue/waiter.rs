@@ -4,7 +4,7 @@ use std::sync::mpsc::SyncSender;
 
 use mles_sansio::history::{Commit, Copies, FetchId, Input, Merge};
 
-use crate::inbox::Inbox;
+use crate::base::inbox::Inbox;
 
 #[derive(Debug)]
 pub(crate) enum Waiter {

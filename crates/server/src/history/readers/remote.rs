@@ -8,22 +8,22 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use client::{Client, OUTAGE_MAX};
 use mles_common::io::address::Address;
 use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, lock, spawn};
-use mles_sansio::EntryId;
 use mles_sansio::history::{
     Archived, FETCH_BYTES, Fetch, Fetched, Input, Position, Progress, Retentions,
 };
 use mles_sansio::internal::{Found, Visitor};
+use mles_sansio::{EntryId, Key};
+use wire::{Answer, Query};
 
 use super::{FileReader, Payload};
+use crate::base::inbox::Inbox;
 use crate::history::base::selection::{Candidate, Filter};
 use crate::history::base::unavailable::Unavailable;
-use crate::inbox::Inbox;
-use crate::program::startup::Startup;
-use client::{Client, OUTAGE_MAX};
-use wire::{Answer, Query};
+use crate::peers::registry::PeerRegistry;
 
 mod client;
 pub(crate) mod wire;
@@ -54,17 +54,14 @@ impl RemoteArchive {
     pub(crate) fn start(
         address: &Address,
         retentions: &Arc<Retentions>,
-        ready: &Startup,
+        key: Option<&Key>,
+        peers: &Arc<PeerRegistry>,
         inbox: &Inbox,
     ) -> Result<(Arc<Self>, Sender<Fetch>), String> {
-        let peering = &ready.node.config().peering;
-        let key = peering
-            .key
-            .as_ref()
-            .ok_or("--archive-server needs a peer key")?;
+        let key = key.ok_or("--archive-server needs a peer key")?;
         let archive = Arc::new(Self {
             retentions: retentions.clone(),
-            client: Client::new(address, key, ready.peers.clone()),
+            client: Client::new(address, key, peers.clone()),
         });
         let (sender, fetches) = channel();
         let fetches = Arc::new(Mutex::new(fetches));

@@ -10,6 +10,7 @@ use mles_sansio::history::Fetch;
 
 use super::{Recorder, WriterHandle};
 use crate::Node;
+use crate::base::inbox::Inbox;
 use crate::history::base::counters::HistoryFile;
 use crate::history::base::platform::Machine;
 use crate::history::config::ArchiveSettings;
@@ -18,7 +19,6 @@ use crate::history::queue::{Batch, Queue};
 use crate::history::readers::fetches::{answer_fetch, serve};
 use crate::history::writer::Writer;
 use crate::history::writer::start::Opened;
-use crate::inbox::Inbox;
 
 /// How long the old server of a rolling update may keep the file before senders are warned.
 const HANDOVER_MAX: Duration = Duration::from_secs(60);

@@ -7,12 +7,12 @@ use mles_sansio::{BATCH, Input, history};
 
 use super::restore::{open, read_damaged};
 use super::{TRIM_MIN, Writer, opened};
+use crate::base::inbox::Message;
 use crate::history::base::changes::HOUR;
 use crate::history::file::closed;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Waiting;
 use crate::history::queue::backlog::WriterState;
-use crate::inbox::Message;
 
 #[derive(Debug, Default)]
 pub(super) struct Comparison {

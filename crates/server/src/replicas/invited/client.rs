@@ -36,11 +36,11 @@ impl From<String> for Error {
     }
 }
 
-pub(crate) struct Client<'a> {
-    pub(crate) address: &'a Address,
-    pub(crate) invitation: &'a Invitation,
+pub struct Client<'a> {
+    pub address: &'a Address,
+    pub invitation: &'a Invitation,
     /// Learns the certificate for which the main server vouches.
-    pub(crate) trust: &'a PeerTrust,
+    pub trust: &'a PeerTrust,
 }
 
 /// A verified connection between two requests.
@@ -49,7 +49,7 @@ pub(super) struct Idle(Option<Connection>);
 
 impl Client<'_> {
     /// The first request of a new replica.
-    pub(crate) fn terms(&self) -> Result<Terms, String> {
+    pub fn terms(&self) -> Result<Terms, String> {
         let ask = || {
             self.require_route()?;
             let secret = self.invitation.secret.clone();

@@ -7,9 +7,9 @@ use mles_common::io::file::with_suffix;
 use serde::{Deserialize, Serialize};
 
 use super::{receipts, sha256, to_json, wire};
-use crate::backup::at;
-use crate::backup::bundle::{self, Bundle, DATA, Named};
 use crate::config::inventory::Inventory;
+use crate::replicas::bundle;
+use crate::replicas::bundle::{Bundle, DATA, Named, at};
 
 /// Limit on the size of all files.
 pub(super) const BYTES_MAX: usize = 64 << 20;
@@ -17,14 +17,14 @@ pub(super) const BYTES_MAX: usize = 64 << 20;
 const FORMAT: u32 = 1;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Version {
+pub struct Version {
     /// The hash of everything but the subscriptions and the records about replicas.
-    pub(crate) settings: String,
+    pub settings: String,
     push: Option<String>,
 }
 
 impl Version {
-    pub(crate) fn of(bundle: &Bundle) -> Self {
+    pub fn of(bundle: &Bundle) -> Self {
         let hashes = bundle
             .files
             .iter()
@@ -52,7 +52,7 @@ struct Head {
 }
 
 /// Reads a main server's files. It fails if they must not replace a good copy.
-pub(crate) fn collect(inventory: &Inventory) -> Result<Bundle, String> {
+pub fn collect(inventory: &Inventory) -> Result<Bundle, String> {
     let bundle = Bundle::collect(inventory);
     if !bundle.damage.is_empty() {
         return Err(bundle.damage.join("; "));
@@ -106,13 +106,13 @@ pub(super) fn parse(bytes: &[u8]) -> Result<Bundle, &'static str> {
     is_valid.then_some(bundle).ok_or(INVALID)
 }
 
-pub(crate) fn path(history_file: &Path) -> PathBuf {
+pub fn path(history_file: &Path) -> PathBuf {
     with_suffix(history_file, "-main-copy")
 }
 
 /// When the last change has arrived.
 #[cfg(feature = "history")]
-pub(crate) fn time(history_file: &Path) -> Option<jiff::Timestamp> {
+pub fn time(history_file: &Path) -> Option<jiff::Timestamp> {
     path(history_file)
         .metadata()
         .ok()?
@@ -123,7 +123,7 @@ pub(crate) fn time(history_file: &Path) -> Option<jiff::Timestamp> {
 }
 
 /// The copy of the replica with this history file.
-pub(crate) fn read(history_file: &Path) -> Result<Bundle, String> {
+pub fn read(history_file: &Path) -> Result<Bundle, String> {
     let path = path(history_file);
     parse(&bundle::read(&path).map_err(at(&path))?).map_err(at(&path))
 }

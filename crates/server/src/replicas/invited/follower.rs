@@ -11,20 +11,22 @@ use mles_common::io::random;
 use mles_common::io::thread::lock;
 use mles_sansio::Key;
 use serde::{Deserialize, Serialize};
+use signal_hook::consts::SIGUSR2;
 
 use super::client::{Client, Error, Idle};
 use super::copy::{self, Version};
 use super::invitation::Invitation;
 use super::wire::{self, Report, Update, Verdict};
 use super::{State, to_json};
-use crate::backup::lineage::Lineage;
-use crate::backup::{at, bundle};
-use crate::config::{Config, KeySource};
+use crate::base::periodic;
+use crate::base::periodic::Trigger;
+use crate::base::terminal::one_line;
+use crate::keys::config::KeySource;
+use crate::peers::config::Peering;
 use crate::peers::registry::PeerRegistry;
-use crate::program::periodic::{self, Trigger};
-use crate::program::restart::Restarter;
-use crate::program::startup::Startup;
-use crate::terminal::one_line;
+use crate::replicas::bundle;
+use crate::replicas::bundle::at;
+use crate::replicas::lineage::Lineage;
 
 const PAUSE: Duration = Duration::from_secs(2);
 
@@ -37,27 +39,27 @@ const BYTES_PER_SECOND: usize = 256 << 10;
 /// What has changed on the main server since the setup. A service can't write to its own settings.
 #[derive(Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Access {
+pub struct Access {
     peer_key: Vec<u8>,
     fingerprint: Option<[u8; 32]>,
-    pub(crate) backups: Lineage,
+    pub backups: Lineage,
 }
 
 impl Access {
-    pub(crate) fn path(history_file: &Path) -> PathBuf {
+    pub fn path(history_file: &Path) -> PathBuf {
         with_suffix(history_file, "-main-access.json")
     }
 
     /// The next poll replaces a lost file.
-    pub(crate) fn read(history_file: &Path) -> Self {
+    pub fn read(history_file: &Path) -> Self {
         let bytes = bundle::read(&Self::path(history_file)).unwrap_or_default();
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
-    pub(crate) fn apply_peer_key(config: &mut Config) {
-        let access = config.history_file.as_deref().map(Self::read);
+    pub(crate) fn apply_peer_key(history_file: Option<&Path>, peering: &mut Peering) {
+        let access = history_file.map(Self::read);
         if let Some(key) = access.and_then(|access| Key::new(&access.peer_key)) {
-            config.peering.key = KeySource::Environment(key);
+            peering.key = KeySource::Environment(key);
         }
     }
 }
@@ -90,25 +92,25 @@ struct Progress {
 }
 
 impl Follower {
-    pub(crate) fn new(invitation: &NamedFile, ready: &Startup) -> Result<Arc<Self>, String> {
-        let needed = ready
-            .config
-            .peering
-            .peers
-            .first()
-            .zip(ready.config.history_file.as_ref());
+    pub(crate) fn new(
+        invitation: &NamedFile,
+        peering: &Peering,
+        history_file: Option<&Path>,
+        peers: &Arc<PeerRegistry>,
+        peer_key: Option<&Key>,
+    ) -> Result<Arc<Self>, String> {
+        let needed = peering.peers.first().zip(history_file);
         let (address, history_file) =
             needed.ok_or("--replica-invitation needs --peer and --keep")?;
         if let Some(fingerprint) = Access::read(history_file).fingerprint {
-            ready.peers.trust.vouch(fingerprint);
+            peers.trust.vouch(fingerprint);
         }
         Ok(Arc::new(Self {
             invitation: Invitation::read(invitation)?,
             address: address.clone(),
-            history_file: history_file.clone(),
-            peers: ready.peers.clone(),
-
-            peer_key: ready.node.config().peering.key.clone(),
+            history_file: history_file.to_owned(),
+            peers: peers.clone(),
+            peer_key: peer_key.cloned(),
             state: Mutex::new((State::Outdated, Instant::now())),
         }))
     }
@@ -133,14 +135,14 @@ impl Follower {
         )
     }
 
-    pub(crate) fn start(self: Arc<Self>, restarter: Arc<Restarter>) -> Result<Trigger, String> {
+    pub(crate) fn start(self: Arc<Self>) -> Result<Trigger, String> {
         let mut progress = Progress {
             run: random::nonce().ok().map(|nonce| nonce as u64),
             ..Progress::default()
         };
         let mut backoff = Duration::ZERO;
         periodic::start("replica", Duration::ZERO, move |_| {
-            let mut poll = || self.poll(&mut progress, &restarter);
+            let mut poll = || self.poll(&mut progress);
             // The second poll confirms a new copy at once.
             let state = match poll() {
                 Ok(None) => poll(),
@@ -169,11 +171,7 @@ impl Follower {
     }
 
     /// Returns `None` if it has stored a new copy.
-    fn poll(
-        &self,
-        progress: &mut Progress,
-        restarter: &Arc<Restarter>,
-    ) -> Result<Option<State>, String> {
+    fn poll(&self, progress: &mut Progress) -> Result<Option<State>, String> {
         let stored = copy::read(&self.history_file).ok();
         progress.size = stored.as_ref().map_or(0, bundle::Bundle::size);
         let report = Report {
@@ -193,7 +191,8 @@ impl Follower {
         progress.failure = stored.clone().err();
         stored?;
         if Key::new(&update.peer_key) != self.peer_key {
-            restarter.restart_aside();
+            // The signal starts a restart, whose result is in the log.
+            let _ = signal_hook::low_level::raise(SIGUSR2);
             return Err(
                 "the main server has a new peer key, so the replica has to restart".to_owned(),
             );

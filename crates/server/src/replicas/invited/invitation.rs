@@ -6,18 +6,18 @@ use mles_common::io::{random, text};
 
 use super::sha256;
 
-pub(crate) const PREFIX: &str = "mles-replica:";
-pub(crate) const BYTES_MAX: u64 = 4096;
+pub const PREFIX: &str = "mles-replica:";
+pub const BYTES_MAX: u64 = 4096;
 
-pub(crate) struct Invitation {
-    pub(crate) name: String,
+pub struct Invitation {
+    pub name: String,
     pub(super) secret: String,
     /// The host and the path of the main server's chat page.
     place: String,
 }
 
 impl Invitation {
-    pub(crate) fn new(name: &str, page: &str) -> Result<Self, String> {
+    pub fn new(name: &str, page: &str) -> Result<Self, String> {
         Ok(Self {
             name: parse_name(name)?,
             secret: new_secret()?,
@@ -26,7 +26,7 @@ impl Invitation {
     }
 
     /// The error shows nothing of the text.
-    pub(crate) fn parse(bytes: &[u8]) -> Result<Self, String> {
+    pub fn parse(bytes: &[u8]) -> Result<Self, String> {
         let parse = |line: &str| {
             let (name, rest) = line.strip_prefix(PREFIX)?.split_once(':')?;
             let (secret, place) = rest.split_once('@')?;
@@ -51,11 +51,11 @@ impl Invitation {
         Self::parse(&file.read(BYTES_MAX)?).map_err(|why| format!("{}: {why}", file.name))
     }
 
-    pub(crate) fn reveal(&self) -> String {
+    pub fn reveal(&self) -> String {
         format!("{PREFIX}{}:{}@{}", self.name, self.secret, self.place)
     }
 
-    pub(crate) fn url(&self) -> String {
+    pub fn url(&self) -> String {
         format!("wss://{}", self.place)
     }
 
@@ -65,7 +65,7 @@ impl Invitation {
     }
 }
 
-pub(crate) fn new_secret() -> Result<String, String> {
+pub fn new_secret() -> Result<String, String> {
     let number = random::nonce().map_err(|error| error.to_string())?;
     Ok(format!("{number:032x}"))
 }

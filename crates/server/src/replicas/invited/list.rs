@@ -4,7 +4,7 @@ use mles_common::io::file::NamedFile;
 use mles_common::io::text;
 
 use super::invitation::{Invitation, parse_name};
-use crate::text_file;
+use crate::base::text_file;
 
 const REPLICAS_MAX: usize = 16;
 const BYTES_MAX: u64 = 1 << 20;
@@ -41,7 +41,7 @@ pub(crate) fn parse(file: &NamedFile, content: &[u8]) -> Result<Vec<Entry>, Stri
 
 /// Ignores comments and invalid lines.
 #[cfg(feature = "history")]
-pub(crate) fn names(content: &[u8]) -> Vec<String> {
+pub fn names(content: &[u8]) -> Vec<String> {
     text_file::decode(content)
         .lines()
         .filter_map(parse_line)
@@ -51,7 +51,7 @@ pub(crate) fn names(content: &[u8]) -> Vec<String> {
 
 /// The names of the replicas that one list has removed, and the other one admits.
 #[cfg(feature = "history")]
-pub(crate) fn removed(one: &[u8], other: &[u8]) -> Vec<String> {
+pub fn removed(one: &[u8], other: &[u8]) -> Vec<String> {
     let [one, other] = [one, other].map(text_file::decode);
     let removed = Vec::from_iter(
         one.lines()
@@ -76,11 +76,7 @@ fn parse_line(line: &str) -> Option<Entry> {
     (entry.hash.len() == 64).then_some(entry)
 }
 
-pub(crate) fn with(
-    file: &NamedFile,
-    content: &[u8],
-    invitation: &Invitation,
-) -> Result<Vec<u8>, String> {
+pub fn with(file: &NamedFile, content: &[u8], invitation: &Invitation) -> Result<Vec<u8>, String> {
     let name = &invitation.name;
     let entries = parse(file, content)?;
     if entries.iter().any(|entry| entry.name == *name) {
@@ -101,7 +97,7 @@ pub(crate) fn with(
 }
 
 /// Turns the replica's line into a comment. It works even if other lines have errors.
-pub(crate) fn without(content: &[u8], name: &str) -> Vec<u8> {
+pub fn without(content: &[u8], name: &str) -> Vec<u8> {
     let without = text_file::map_lines(&text_file::decode(content), |line| {
         (parse_line(line)?.name == name).then(|| format!("{REMOVED}{line}"))
     });

@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::copy::Version;
 use super::to_json;
-use crate::backup::{at, bundle};
+use crate::replicas::bundle;
+use crate::replicas::bundle::at;
 
 /// In the data directory.
-pub(crate) const FILE: &str = "replica-receipts.json";
+pub const FILE: &str = "replica-receipts.json";
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]

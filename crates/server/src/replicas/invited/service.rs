@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::file::NamedFile;
@@ -16,24 +17,30 @@ use super::list::{self, Entry};
 use super::receipts::{self, Receipts};
 use super::wire::{Challenge, Report, Request, Terms, Update, Verdict};
 use super::{State, sha256, to_json};
-use crate::backup::bundle::{Bundle, DATA};
-use crate::backup::record::Record;
-use crate::config::Settings;
 use crate::config::inventory::Inventory;
-use crate::observe::metrics::Meter;
-use crate::program::startup::Startup;
+use crate::history::base::counters::HistoryFile;
+use crate::history::config::ArchiveSettings;
+use crate::push::counters::PushCounters;
+use crate::replicas::backup_record::Record;
+use crate::replicas::bundle::{Bundle, DATA};
 use crate::tls::CertificateResolver;
 
 /// Anyone can cause a refusal, so the log gets at most one in this time.
 const REFUSAL_LOG_INTERVAL: Duration = Duration::from_secs(600);
+
+/// The parts of the main server that its replies describe.
+pub(crate) struct MainServer {
+    pub(crate) certificates: Arc<CertificateResolver>,
+    pub(crate) history_file: Arc<HistoryFile>,
+    pub(crate) push: Arc<PushCounters>,
+}
 
 pub(crate) struct Replicas {
     /// It is read for each request, so a change needs no restart.
     list: NamedFile,
     inventory: Inventory,
     terms: Terms,
-    certificates: Arc<CertificateResolver>,
-    meter: Weak<Meter>,
+    server: MainServer,
     /// Its lock also ensures that only one bundle is being collected at a time.
     receipts: Mutex<Receipts>,
     /// By the hash of each replica's secret.
@@ -59,28 +66,29 @@ pub(crate) enum Refusal {
 impl Replicas {
     pub(crate) fn new(
         list: &NamedFile,
-        settings: &Settings,
-        ready: &Startup,
+        inventory: &Inventory,
+        archive: &ArchiveSettings,
+        peering: &mles_sansio::peering::Config,
+        server: MainServer,
     ) -> Result<Arc<Self>, String> {
-        let directory = settings.inventory.data_directory.as_ref();
+        let directory = inventory.data_directory.as_ref();
         let directory =
             directory.ok_or("--replicas needs a data directory: set HOME or XDG_DATA_HOME")?;
-        let peer_key = ready.node.config().peering.key.as_ref();
+        let peer_key = peering.key.as_ref();
         Ok(Arc::new(Self {
             list: list.clone(),
-            inventory: settings.inventory.clone(),
+            inventory: inventory.clone(),
             terms: Terms {
                 peer_key: peer_key
                     .ok_or("--replicas needs a peer key")?
                     .as_bytes()
                     .to_vec(),
-                keep: settings.archive.rules(),
-                keep_bytes: settings.archive.bytes,
-                max_message: settings.config.max_message as u64,
+                keep: archive.rules(),
+                keep_bytes: archive.bytes,
+                max_message: peering.max_payload,
                 archive_bytes: 0,
             },
-            certificates: ready.certificates.shown().clone(),
-            meter: Arc::downgrade(&ready.meter),
+            server,
             receipts: Mutex::new(Receipts::read(directory)),
             callers: Mutex::default(),
             last_logged_refusal: Mutex::default(),
@@ -152,7 +160,7 @@ impl Replicas {
 
     fn vouch(&self, challenge: &Challenge) -> Result<Vec<u8>, Refusal> {
         let replica = self.find(|entry| entry.name == challenge.name)?;
-        let own = self.certificates.all();
+        let own = self.server.certificates.all();
         if !own
             .iter()
             .any(|own| fingerprint(own.certificate()) == challenge.fingerprint)
@@ -163,7 +171,7 @@ impl Replicas {
     }
 
     fn archive_bytes(&self) -> Option<u64> {
-        let storage = self.meter.upgrade()?.snapshot_with_storage().storage?;
+        let storage = self.server.history_file.report(&Default::default());
         Some(storage.health.archive?.bytes)
     }
 
@@ -222,10 +230,7 @@ impl Replicas {
 
     /// Only the running server knows whether there must be a key for notifications.
     fn collect(&self) -> Result<Bundle, String> {
-        let has_push = self
-            .meter
-            .upgrade()
-            .is_some_and(|meter| meter.snapshot().push.is_some());
+        let has_push = self.server.push.is_on.load(Ordering::Relaxed);
         let bundle = copy::collect(&self.inventory)?;
         if has_push && !bundle.files.contains_key(&format!("{DATA}push.key")) {
             return Err("the file push.key is missing: copy it from a backup, or restart the server to create a new key".to_owned());

@@ -4,7 +4,7 @@ use ring::hmac;
 use serde::{Deserialize, Serialize};
 
 use super::copy::Version;
-use crate::backup::lineage::Lineage;
+use crate::replicas::lineage::Lineage;
 
 /// Below the address of the chat page.
 pub(crate) const PATH: &str = "/-/replica";
@@ -40,12 +40,12 @@ impl Challenge {
 
 /// What the setup of a replica needs.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Terms {
-    pub(crate) peer_key: Vec<u8>,
-    pub(crate) keep: Vec<String>,
-    pub(crate) keep_bytes: u64,
-    pub(crate) max_message: u64,
-    pub(crate) archive_bytes: u64,
+pub struct Terms {
+    pub peer_key: Vec<u8>,
+    pub keep: Vec<String>,
+    pub keep_bytes: u64,
+    pub max_message: u64,
+    pub archive_bytes: u64,
 }
 
 #[derive(Serialize, Deserialize)]

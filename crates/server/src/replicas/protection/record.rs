@@ -13,7 +13,7 @@ use super::Report;
 use super::partners::{Partner, REMEMBERED_MAX, Role, plain_name};
 
 /// The file's name in the folder `data` of a backup.
-pub(crate) const IN_BACKUP: &str = "replicas.json";
+pub const IN_BACKUP: &str = "replicas.json";
 
 const BYTES_MAX: u64 = 1 << 20;
 
@@ -40,7 +40,7 @@ pub(super) struct Replica {
     is_linked: bool,
 }
 
-pub(crate) fn path(history_file: &Path) -> PathBuf {
+pub fn path(history_file: &Path) -> PathBuf {
     with_suffix(history_file, "-replicas.json")
 }
 

@@ -5,9 +5,9 @@ use mles_sansio::Name;
 use mles_sansio::internal::protection::{Coverage, Lack, Profile};
 
 use super::partners::{Partner, Role};
-use crate::config::units::show_size;
-use crate::control::{CopyStatus, CoverageStatus, LackStatus};
+use crate::base::units::show_size;
 use crate::replicas::invited;
+use crate::replicas::status::{CopyStatus, CoverageStatus, LackStatus};
 
 /// In microseconds.
 const MINUTE: u64 = 60_000_000;
@@ -16,7 +16,7 @@ const MINUTE: u64 = 60_000_000;
 const LAG_MAX: u64 = 3 * MINUTE;
 
 /// The warning for a replica's backup if [`complete_until`] returns `None`.
-pub(crate) const INCOMPLETE: &str =
+pub const INCOMPLETE: &str =
     "the replica can't confirm that it has all messages of the main server";
 
 /// The code and the text of a warning.
@@ -240,7 +240,7 @@ impl Direction<'_> {
 }
 
 /// The time up to which a replica has all messages of its upstream, without any exception.
-pub(crate) fn complete_until(copies: &[CopyStatus]) -> Option<&str> {
+pub fn complete_until(copies: &[CopyStatus]) -> Option<&str> {
     let upstream = copies
         .iter()
         .find(|copy| copy.role == Role::Upstream.name())?;

@@ -6,6 +6,7 @@ use std::fs;
 use mles_common::tls::fingerprint;
 
 use super::*;
+use crate::base::installation::data_directory;
 use crate::test_dir::TestDir;
 
 /// 2026-01-01.

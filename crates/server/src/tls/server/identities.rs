@@ -74,7 +74,7 @@ impl CertificateResolver {
     }
 
     /// Whether a certificate is valid for this host name or address, also by a wildcard.
-    pub fn has_certificate_for(&self, host: &str) -> bool {
+    pub(crate) fn has_certificate_for(&self, host: &str) -> bool {
         let name = ServerName::try_from(host);
         name.is_ok_and(|name| self.all().iter().any(|identity| identity.is_for(&name)))
     }

@@ -2,16 +2,16 @@
 //!
 //! Nothing here refuses a request. If a step is impossible, the body keeps its bytes, and the sender gets a warning.
 
+pub(super) use content_type::{Category, ContentType};
 use mles_common::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_sansio::alert::{Captioned, Fields};
 use mles_sansio::internal::sequence::{State, Version};
 use mles_sansio::{Frame, Name};
+pub(super) use warning::Warning;
 
 use super::fields::{self, Given};
-use crate::alert_text::fit_text;
-pub(super) use content_type::{Category, ContentType};
-pub(super) use warning::Warning;
+use crate::base::alert_text::fit_text;
 
 mod charset;
 mod content_type;

@@ -9,7 +9,7 @@ use percent_encoding::percent_decode_str;
 
 use super::content::Warning;
 use super::target::parameter;
-use crate::alert_text::fit_title;
+use crate::base::alert_text::fit_title;
 
 /// A part of an alert that a sender can set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

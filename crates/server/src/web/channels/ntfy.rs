@@ -3,6 +3,7 @@
 //! A topic is a channel, a subscription is a feed, and an attachment is an ordinary file message.
 
 use data_encoding::BASE64URL_NOPAD;
+use error::Error;
 use mles_connection::admission::Accepted;
 use mles_connection::http::Head;
 use mles_connection::pending::Policy;
@@ -16,10 +17,9 @@ use serde_json::{Value, json};
 
 use super::target::{self, parameter};
 use super::{Channels, for_any_origin, from_client, preflight, refused, rejected};
-use crate::control::NodeHandle;
+use crate::base::node_handle::NodeHandle;
 use crate::web::message::{Request, Response, is_read};
 use crate::web::requests::Reply;
-use error::Error;
 
 mod error;
 mod event;

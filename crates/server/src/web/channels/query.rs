@@ -8,7 +8,7 @@ use percent_encoding::percent_decode_str;
 
 use super::search::Search;
 use super::target::parameter;
-use crate::time;
+use crate::base::time;
 use crate::web::message::Response;
 
 /// The number of messages in a page.

@@ -4,9 +4,9 @@ use mles_sansio::publish::Caller;
 
 use super::responses::BUSY;
 use super::{Channels, rejected};
+use crate::base::refusals::Cause;
 use crate::history::base::unavailable::Unavailable;
 use crate::history::handle::reading::{ReadError, Reading, Replay};
-use crate::observe::refusals::Cause;
 use crate::web::message::{Request, Response};
 
 impl Channels {

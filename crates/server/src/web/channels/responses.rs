@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use mles_common::io::thread::lock;
 
-use crate::observe::refusals::Cause;
+use crate::base::refusals::Cause;
 use crate::web::message::Response;
 
 /// No further large response is made while clients have yet to read this many bytes.

@@ -5,7 +5,6 @@ use std::net::TcpStream;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use crate::config::Config;
 use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
@@ -15,8 +14,8 @@ use rustix::event::{PollFd, PollFlags};
 
 use super::patience::Patience;
 use super::raw_json::JSON_MAX;
-use crate::inbox::Inbox;
-use crate::observe::refusals::Cause;
+use crate::base::inbox::Inbox;
+use crate::base::refusals::Cause;
 use crate::web::connection::wait;
 use crate::web::message::{Response, from_bytes};
 
@@ -35,9 +34,9 @@ pub(super) fn is_worth_a_check(head: &Head<'_>) -> bool {
 }
 
 impl Uploads {
-    pub(super) fn new(config: &Config, budget: IncomingBudget) -> Self {
+    pub(super) fn new(max_message: usize, budget: IncomingBudget) -> Self {
         Self {
-            max_message: config.max_message as u64,
+            max_message: max_message as u64,
             budget,
             parser: Mutex::default(),
             submitter: Mutex::default(),

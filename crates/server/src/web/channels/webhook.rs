@@ -3,20 +3,20 @@
 //! The body comes from strangers, such as the authors of bug reports. It sets only those fields that
 //! the address selects from it, and its text can never pass for a marker.
 
+use chat_message::{ChatMessage, TEXT_FIELDS};
+use document::Document;
 use mles_connection::http::Head;
 use mles_sansio::alert::prefix;
 use mles_sansio::internal::sequence::{State, Version};
+pub(super) use preset::Preset;
+use template::Filler;
 
 use super::content::{Draft, Warning};
 use super::fields::{self, Field, Given};
 use super::publishing::Form;
 use super::raw_json::{Json, TOO_LARGE};
-use crate::alert_text::TEXT_MAX;
+use crate::base::alert_text::TEXT_MAX;
 use crate::web::message::Response;
-use chat_message::{ChatMessage, TEXT_FIELDS};
-use document::Document;
-pub(super) use preset::Preset;
-use template::Filler;
 
 mod chat_message;
 mod document;

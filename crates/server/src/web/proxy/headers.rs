@@ -2,12 +2,12 @@
 
 use std::net::IpAddr;
 
-use crate::config::ProxyRule;
 use httparse::{Header, Status};
 use mles_connection::http::{self, Framing, Head, push_line};
 
 use super::Proxy;
 use crate::web::message::{Request, Response};
+use crate::web::proxy::rule::ProxyRule;
 
 /// The head of a request for the upstream. `path` includes the query.
 pub(super) fn request(

@@ -6,7 +6,6 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use crate::config::Place;
 use mles_common::io::socket::interest;
 use mles_common::io::thread::lock;
 use mles_connection::transport::Tls;
@@ -18,6 +17,7 @@ use socket2::{Domain, SockAddr, Socket, Type};
 use super::Proxy;
 use crate::web::buffered::Buffered;
 use crate::web::connection::{Transport, wait};
+use crate::web::proxy::rule::Place;
 
 /// A connection to an upstream.
 pub(crate) type Link = Transport<Socket>;

@@ -95,7 +95,7 @@ pub struct Target {
     /// Where it listens.
     pub place: Place,
     /// Whether it uses TLS.
-    pub is_encrypted: bool,
+    pub(crate) is_encrypted: bool,
     /// Name and port as they were given.
     pub host: String,
     /// The path before that of a request, without a slash at its end.
@@ -115,7 +115,7 @@ impl Target {
     /// Whether the address looks like that of a web site, and not of a program: `https://`, or `http://` with a domain and
     /// without a port. A server with several sites knows them by their names.
     #[must_use]
-    pub fn is_site(&self) -> bool {
+    pub(crate) fn is_site(&self) -> bool {
         let domain = self.host.rsplit_once('.').map_or("", |(_, domain)| domain);
         self.is_encrypted || domain.starts_with(char::is_alphabetic) && !domain.contains(':')
     }

@@ -39,7 +39,7 @@ pub(super) struct Outage {
 
 #[derive(Debug)]
 pub(super) struct Client {
-    address: Address,
+    pub address: Address,
     signer: Signer,
     peers: Arc<PeerRegistry>,
     pool: Mutex<Pool>,

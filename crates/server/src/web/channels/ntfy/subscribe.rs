@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::caller;
 use super::error::{self, Error};
 use super::event::{self, Message};
-use crate::time;
+use crate::base::time;
 use crate::web::channels::fields::option;
 use crate::web::channels::{
     Channels, for_any_origin, lines_response, refused, start_session, stream_head,

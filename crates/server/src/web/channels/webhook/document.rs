@@ -6,7 +6,7 @@ use mles_connection::http::Head;
 use serde_json::Value;
 
 use super::multipart::{self, Part};
-use crate::alert_text::TEXT_MAX;
+use crate::base::alert_text::TEXT_MAX;
 use crate::web::channels::content::{Category, ContentType, Draft, Warning, form};
 use crate::web::channels::fields::{decode_form_value, decode_text};
 use crate::web::channels::raw_json::{JSON_MAX, Json};

@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use mles_sansio::alert::prefix;
 
-use crate::alert_text::{CUT_MARK, TEXT_MAX};
+use crate::base::alert_text::{CUT_MARK, TEXT_MAX};
 use crate::web::channels::raw_json::Json;
 
 /// Limit on the values of a list.

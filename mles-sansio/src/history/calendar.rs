@@ -302,16 +302,19 @@ impl Calendar {
     pub(crate) fn note_correction(&mut self, now: Now) {
         (self.latest, self.shown) = (now.unix, now.unix);
         self.restored = self.restored.min(now.unix);
+        self.has_corrected = true;
+    }
+
+    /// After a correction, no message is dated later than `latest`. A corrected date is only an
+    /// estimate, so the dates up to there stay doubted.
+    pub(crate) fn shorten_doubt(&mut self, latest: u64) {
         if self.doubt.is_some() || self.unplaced.is_some() {
-            // A corrected date is an estimate, which can be too late. A date that is less than an
-            // hour ahead is not corrected at all.
-            let until = now.unix.saturating_add(AHEAD_MAX + 1);
+            let until = latest.saturating_add(1);
             self.doubted = self
                 .doubted_dates()
                 .map(|dates| DoubtedDates { until, ..dates });
             (self.doubt, self.unplaced, self.stored_at) = (None, None, None);
         }
-        self.has_corrected = true;
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than

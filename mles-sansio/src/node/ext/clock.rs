@@ -125,6 +125,10 @@ impl Node {
         if !is_exact {
             self.report_backdating();
         }
+        if let Some(calendar) = &mut self.cx.calendar {
+            calendar.shorten_doubt(now.max(correction.floor));
+        }
         self.cx.out.emit(Output::CorrectDates(correction));
+        self.cx.store_time(false);
     }
 }

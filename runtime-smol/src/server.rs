@@ -3,8 +3,8 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use mles_common::internal::Vital;
 use mles_common::io::clock::Clock;
+use mles_common::io::panics::Vital;
 use mles_connection::admission::Accepted;
 use mles_server::base::logging;
 use mles_server::settings::Settings;

@@ -9,10 +9,10 @@ use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Instant;
 
 use mles_common::dial::{DialError, DialFailure, wait};
-use mles_common::internal::WAIT_PING;
 use mles_common::io::thread::{self, SERVICE, lock};
 use mles_common::tls::client_trust::TrustHints;
 use mles_common::websocket::Incoming;
+use mles_common::websocket::WAIT_PING;
 use mles_sansio::ConnId;
 use mles_sansio::client::{ClientInput, ClientOutput, Goodbye, ServerFeatures};
 use rustix::event::{PollFd, PollFlags};

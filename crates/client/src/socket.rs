@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use mles_common::dial::limit_unacknowledged;
 use mles_common::dial::{DialError, DialFailure, wait};
 use mles_common::http::{UpgradeRequest, UpgradeResponse};
-use mles_common::internal::limit_unacknowledged;
 use mles_common::io::address::Address;
 use mles_common::io::socket::interest;
 use mles_common::link::Link;

@@ -1,6 +1,7 @@
 //! Outgoing connections: socket options, and errors that say what to do.
 
 use std::io;
+use std::net::TcpStream;
 use std::time::Duration;
 
 use rustls::CertificateError;
@@ -201,7 +202,7 @@ pub fn prepare_for_server(socket: SockRef<'_>) -> io::Result<()> {
     not(target_os = "linux"),
     expect(unused_variables, reason = "only Linux has it")
 )]
-pub(crate) fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Result<()> {
+fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     socket.set_tcp_user_timeout(Some(time))?;
     Ok(())
@@ -212,10 +213,18 @@ pub(crate) fn set_user_timeout(socket: &SockRef<'_>, time: Duration) -> io::Resu
 const UNSENT_MAX: u32 = 256 << 10;
 
 /// Well below [`ClientConfig::settle`](mles_sansio::client::ClientConfig::settle).
-pub(crate) const USER_TIMEOUT: Duration = Duration::from_secs(20);
+const USER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The user timeout between servers.
 const SERVER_USER_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Time for one address of a host to accept a connection.
 pub const ADDRESS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Ends a connection whose written bytes stay unacknowledged for the usual time plus `extra`. `None` leaves that to the
+/// system's default.
+pub fn limit_unacknowledged(socket: &TcpStream, extra: Option<Duration>) {
+    let time = extra.map_or(Duration::ZERO, |extra| USER_TIMEOUT + extra);
+    // It fails only if the connection has ended, or is not TCP.
+    let _ = set_user_timeout(&SockRef::from(socket), time);
+}

@@ -8,7 +8,7 @@ pub mod file;
 pub mod key;
 pub mod migration;
 pub mod network;
-pub(crate) mod panics;
+pub mod panics;
 pub mod random;
 pub mod socket;
 #[cfg(test)]

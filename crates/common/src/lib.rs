@@ -14,12 +14,10 @@ pub mod chat;
 pub mod dial;
 pub mod feed_list;
 pub mod http;
-#[doc(hidden)]
-pub mod internal;
 pub mod io;
 pub mod link;
 pub mod private;
-mod resemblance;
+pub mod resemblance;
 pub mod secret;
 pub mod tls;
 pub mod websocket;

@@ -19,14 +19,14 @@ mod fuzz;
 mod header;
 mod mask;
 mod read;
-pub(crate) mod write;
+mod write;
 
 #[doc(hidden)]
 pub use fuzz::fuzz;
 pub use header::{SERVER_HEADER_MAX, encode_header, header_len};
 pub use mask::{MaskBuffer, Masker};
 pub use read::{Incoming, Reader};
-pub use write::{put_close, put_ping, put_pong};
+pub use write::{WAIT_PING, put_close, put_ping, put_pong, put_wait_ping};
 
 /// The required subprotocol (T2.1, T2.3).
 pub const SUBPROTOCOL: &str = "mles-websocket";

@@ -17,7 +17,7 @@ use mles_sansio::{ConnId, Event, Fault};
 use crate::reassembly::ReassemblyBudget;
 use turns::{Arrival, Turns};
 
-pub(crate) mod turns;
+pub mod turns;
 
 /// The budget. Clones share it.
 #[derive(Clone, Debug)]
@@ -93,11 +93,13 @@ impl IncomingBudget {
         lock(&self.0).outboxes
     }
 
-    pub(crate) fn longest_wait(&self) -> Duration {
+    /// How long the oldest waiting message has waited for room.
+    pub fn longest_wait(&self) -> Duration {
         lock(&self.0).turns.longest_wait(Instant::now())
     }
 
-    pub(crate) fn set_limit(&self, bytes: usize) {
+    /// Limits the room for large messages, up to its original size. It takes effect when the next message grows.
+    pub fn set_limit(&self, bytes: usize) {
         lock(&self.0).turns.set_limit(bytes);
     }
 

@@ -176,7 +176,18 @@ impl<S: Socket> Pending<S> {
         self.ready_with(settings, policy)
     }
 
-    pub(crate) fn ready_with(&mut self, config: Settings<'_>, policy: &impl Policy) -> Progress {
+    /// Like [`Pending::ready`], for a socket that has its own TLS and a server that has no web server.
+    pub fn ready_without_tls(&mut self, health: &Health, policy: &impl Policy) -> Progress {
+        let settings = Settings {
+            tls: None,
+            health,
+            has_web: false,
+            router: None,
+        };
+        self.ready_with(settings, policy)
+    }
+
+    fn ready_with(&mut self, config: Settings<'_>, policy: &impl Policy) -> Progress {
         loop {
             if Instant::now() >= self.deadline
                 && let Some(end) = self.time_out()

@@ -12,7 +12,7 @@ use std::time::Duration;
 use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
-use mles_common::internal::limit_unacknowledged;
+use mles_common::dial::limit_unacknowledged;
 use mles_common::io::socket::retry;
 use socket2::SockRef;
 

@@ -12,10 +12,10 @@ use mles_common::io::thread::lock;
 use mles_connection::admission::{Admission, AdmittedConnection};
 use mles_connection::connections::Opened;
 use mles_connection::http::{Availability, Head, Health, Refusal, dated};
-use mles_connection::internal::{Woken, ready_without_tls};
 use mles_connection::pending::{Pending, Policy, Progress};
 use mles_connection::transport::Tls;
 use mles_connection::upgrade::{LINGER_BYTES, is_plain_http, may_be_tls};
+use mles_connection::woken::Woken;
 use mles_sansio::Source;
 
 use crate::endpoint::{BoxedStream, Outcome};
@@ -103,7 +103,7 @@ pub(crate) async fn open(
     let mut timer = sleeper.timer();
     let upgrade = poll_fn(|cx| {
         pending.socket().waker.clone_from(cx.waker());
-        match ready_without_tls(&mut pending, &lock(&place.entrance.health), &place) {
+        match pending.ready_without_tls(&lock(&place.entrance.health), &place) {
             Progress::Wait(at) if !timer.is_due(at, cx) => {}
             Progress::Wait(_) | Progress::Yield => cx.waker().wake_by_ref(),
             Progress::Session { rest, role } => return Poll::Ready(Some((rest, role))),

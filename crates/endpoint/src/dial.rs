@@ -6,8 +6,9 @@ use futures_lite::future::Boxed;
 use futures_lite::{AsyncReadExt, AsyncWriteExt};
 use mles_common::io::address::Address;
 use mles_connection::connections::Opened;
-use mles_connection::internal::{DIAL_TIMEOUT, DialHandshake, Woken};
+use mles_connection::dial::{DIAL_TIMEOUT, DialHandshake};
 use mles_connection::transport::{Tls, Transport};
+use mles_connection::woken::Woken;
 use mles_sansio::{BridgeId, DialFault, DialId, Event, Name, PeerId, Source};
 
 use crate::Error;

@@ -12,20 +12,20 @@ use std::{fmt, io, mem};
 
 use futures_lite::future::Boxed;
 use futures_lite::{AsyncRead, AsyncWrite, FutureExt};
-use mles_common::internal::fold_name;
 use mles_common::io::clock::Clock;
 use mles_common::io::random;
 use mles_common::io::thread::lock;
+use mles_common::resemblance::fold as fold_name;
 use mles_connection::admission::Admission;
 use mles_connection::batch::Batch;
+use mles_connection::budgets::{default_budget, thread_budget};
+use mles_connection::connections::is_for_sessions;
 use mles_connection::connections::{Connections, Opened};
 use mles_connection::groups::slot;
 use mles_connection::http::Health;
-use mles_connection::internal::{
-    Woken, default_budget, is_for_sessions, thread_budget, without_page,
-};
 use mles_connection::outbound::SessionLimits;
 use mles_connection::transport::Transport;
+use mles_connection::woken::Woken;
 use mles_sansio::{Config, ConnId, Event, Input, Node, Now, Output, Seed};
 
 use crate::accept::{self, Entrance, Place};
@@ -104,7 +104,7 @@ impl Endpoint {
         let health = Health::new(has_peering).describing(&config);
         let entrance = Entrance {
             admission: Admission::new(limits.for_admission(), 1, Health::default()),
-            health: Mutex::new(without_page(health.with_max_message(limits.max_message))),
+            health: Mutex::new(health.with_max_message(limits.max_message).without_page()),
         };
 
         let session_limits = SessionLimits {

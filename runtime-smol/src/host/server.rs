@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
-use mles_common::internal::{PanicHandler, Vital, with_panic_handler};
+use mles_common::io::panics::{PanicHandler, Vital, with_panic_handler};
 use mles_common::io::thread::lock;
 use mles_server::Stop;
 use mles_server::settings::Settings;

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use mles_client::{Envelope, Join, Message, MessageAge};
 use mles_common::chat::{self, Names};
-use mles_connection::internal::{Content, Layout, Line};
+use mles_connection::json::line::{Content, Layout, Line};
 use mles_sansio::Kind;
 pub(crate) use mles_server::base::alert_text::without_sequence;
 use mles_server::base::channel_names::spell;

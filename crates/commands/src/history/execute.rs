@@ -6,7 +6,7 @@ use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::ExitCode;
 
-use mles_connection::internal::{Layout, Line};
+use mles_connection::json::line::{Layout, Line};
 use mles_connection::json::time;
 use mles_sansio::Record;
 use mles_sansio::header::announces;

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use mles_common::internal::put_wait_ping;
+use mles_common::websocket::put_wait_ping;
 use mles_common::websocket::{self, ControlPayload};
 use mles_sansio::Frame;
 

@@ -121,6 +121,13 @@ impl Health {
         Some(response.body(key.into()))
     }
 
+    /// For a server that does not serve the chat page.
+    #[must_use]
+    pub fn without_page(mut self) -> Self {
+        self.lacks_page = true;
+        self
+    }
+
     /// Updates the numbers.
     pub fn update(&self, stats: &Stats) {
         self.links.store(stats.links, Ordering::Relaxed);

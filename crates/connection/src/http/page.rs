@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use bytes::Bytes;
 #[cfg(feature = "page")]
-use mles_page::internal::{FILES, INDEX};
+use mles_page::{FILES, INDEX};
 
 use super::Response;
 

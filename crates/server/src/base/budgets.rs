@@ -1,8 +1,8 @@
 //! The budgets that follow from `--memory`. `settings/memory.rs` explains the shares.
 
 use mles_common::io::units::{KIB, MIB};
+use mles_connection::budgets::limited_budget;
 use mles_connection::incoming::IncomingBudget;
-use mles_connection::internal::limited_budget;
 
 /// The budgets that have no setting of their own, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Finds the keys that an operator means, who may type a bound name for a label, or a capital letter.
 
-use mles_common::internal::fold_name as fold;
+use mles_common::resemblance::fold;
 use mles_sansio::access::Rule;
 
 use crate::base::installation::hint::shell_word;

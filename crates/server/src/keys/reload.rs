@@ -6,9 +6,9 @@ use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use mles_common::internal::fold_name;
 use mles_common::io::file::NamedFile;
 use mles_common::io::thread::lock;
+use mles_common::resemblance::fold as fold_name;
 use mles_sansio::access::{Rule, Rules};
 use mles_sansio::{Input, Key, Name};
 

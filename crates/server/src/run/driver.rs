@@ -2,7 +2,7 @@
 
 use jobs::JobContext;
 use mles_connection::admission::refusals;
-use mles_connection::internal::is_for_sessions;
+use mles_connection::connections::is_for_sessions;
 use mles_sansio::{Event, Input, Instant, Notice, Now, Output, control, history};
 
 use crate::Node;

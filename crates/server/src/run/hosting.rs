@@ -107,7 +107,7 @@ fn start_orders(
     let resolver = resolver.clone();
     let publish = move |identities| resolver.replace_after(own, identities);
     let started = spawn(move || {
-        let _vital = mles_common::internal::Vital::new();
+        let _vital = mles_common::io::panics::Vital::new();
         acme.run(publish, &requests);
     });
     started.map_err(|error| format!("cannot start a thread for certificates: {error}"))?;

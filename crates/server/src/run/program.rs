@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use mles_common::internal::{PanicHandler, with_panic_handler};
+use mles_common::io::panics::{PanicHandler, with_panic_handler};
 
 use crate::base::{logging, service_manager};
 use crate::config::Exit;

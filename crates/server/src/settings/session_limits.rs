@@ -1,6 +1,6 @@
 //! The limits of sessions that follow from the settings.
 
-use mles_connection::internal::thread_budget;
+use mles_connection::budgets::thread_budget;
 use mles_connection::outbound::SessionLimits;
 
 use super::Settings;

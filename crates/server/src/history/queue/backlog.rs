@@ -5,7 +5,6 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use mles_connection::incoming::IncomingBudget;
-use mles_connection::internal::resize_budget;
 use mles_sansio::history::{Backlog as Level, Loss};
 use mles_sansio::{DateCorrection, Name, NodeId};
 
@@ -147,7 +146,7 @@ impl Backlog {
             None if waiting < FULL / 4 => usize::MAX,
             None => LOCAL_LIMIT.saturating_sub(waiting) as usize,
         };
-        resize_budget(incoming, room);
+        incoming.set_limit(room);
     }
 
     /// Puts a waiter behind the messages of a channel. Returns it if the channel has none. It is dropped if the

@@ -2,7 +2,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_connection::incoming::IncomingBudget;
-use mles_connection::internal::Arrival;
+use mles_connection::incoming::turns::Arrival;
 use mles_sansio::history::Progress;
 use mles_sansio::{BATCH, Config, DateCorrection, Entry, Frame, Kind, Name, Now, Seed};
 

@@ -171,7 +171,7 @@ impl Operator {
                 format!("--memory is too high; {warning}."),
             );
         }
-        if mles_connection::internal::longest_wait(&self.incoming) > LONG_WAIT {
+        if self.incoming.longest_wait() > LONG_WAIT {
             let text = "A large message has waited for memory for over 10 s. If that happens often, raise --memory.";
             status.warn("uploads_waiting", text);
         }

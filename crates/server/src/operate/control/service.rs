@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use mles_common::internal::spawn_for_connection;
+use mles_common::io::panics::spawn_for_connection;
 use mles_common::io::thread::lock;
 use mles_connection::accept::{Listener, Listening};
 

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use bytes::Bytes;
-use mles_connection::internal::{Content, Layout, Line, write_payload};
+use mles_connection::json::line::{Content, Layout, Line, write_payload};
 use mles_sansio::Record;
 use mles_sansio::history::Archived;
 use mles_sansio::history::Position;

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
 use mles_connection::http::{Head, Refusal};
+use mles_connection::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
-use mles_connection::internal::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use rustix::event::{PollFd, PollFlags};
 
 use super::patience::Patience;

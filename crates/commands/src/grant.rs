@@ -121,7 +121,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
     let from = given.from.map(|text| invite::from(unquoted(&text), now));
-    let (settings, _) = settings_for_keys(given.config.clone(), given.keys, env)?;
+    let settings = settings_for_keys(given.config.clone(), given.keys, env)?;
     Ok(GrantCommand {
         server: given.server.choose_by(given.config, &settings, env),
         file: settings

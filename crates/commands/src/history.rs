@@ -91,15 +91,12 @@ pub(super) struct History {
 
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<HistoryCommand, Exit> {
     let given: History = arguments::parse_with_names(args, &["--export", "--forget"])?;
-    if given.file.is_none()
-        && let Ok(installation) = Installation::find(None, env)
-    {
-        installation.require_access()?;
-    }
+    let found = Installation::find(None, env)
+        .ok()
+        .filter(|_| given.file.is_none());
+    found.iter().try_for_each(Installation::require_access)?;
 
-    let file = given
-        .file
-        .or_else(|| Installation::read(None, env)?.1.history.file);
+    let file = given.file.or_else(|| found?.settings(env)?.history.file);
     let missing = "give the history file, because no server's settings name one";
     let file = file.ok_or_else(|| Exit::mistakes(&[missing.to_owned()]))?;
 

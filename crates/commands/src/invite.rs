@@ -123,7 +123,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let mistake = |line: String| Exit::mistakes(&[line]);
     let now = Timestamp::now();
     let rule = given.rule(now).map_err(mistake)?;
-    let (settings, config_file) = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
+    let settings = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let server = (settings.file.as_ref())
         .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
     let advice = "To hide older messages from a key, create the key with --from now.";
@@ -136,8 +136,8 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     });
     let config = &settings;
     let is_default_address =
-        given.url.is_none() && settings.public_url.is_none() && config_file.is_none();
-    let file = config.keys.clone().ok_or_else(|| mistake(match config_file {
+        given.url.is_none() && settings.public_url.is_none() && settings.file.is_none();
+    let file = config.keys.clone().ok_or_else(|| mistake(match &settings.file {
             Some(path) if settings.invitation.is_none() => format!(
                 "the server has no key file: run mles setup; or add the line keys = \"keys\" to '{}', run this command again, and \
                  restart the server; from then on, every client needs a key",

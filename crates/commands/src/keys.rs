@@ -55,7 +55,7 @@ struct Row<'a> {
 
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
-    let (settings, _) = settings_for_keys(options.config, options.keys, env)?;
+    let settings = settings_for_keys(options.config, options.keys, env)?;
     let Some(file) = &settings.keys else {
         return Err(Exit::mistakes(&[key_file::why_missing(&settings).to_owned()]).into());
     };

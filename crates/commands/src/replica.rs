@@ -68,7 +68,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
         return crate::shared::needs_history(args, env);
     }
     let options: Options = arguments::parse(args)?;
-    let installed = Installation::with_service(options.config.clone(), env)?;
+    let installed = Installation::find(options.config.clone(), env)?.complete()?;
     if installed.is_named && !installed.config_file.exists() {
         let file = installed.config_file.display();
         return Err(format!(

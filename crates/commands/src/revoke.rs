@@ -54,7 +54,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
 impl Revoke {
     fn keys_to_revoke(&self, env: Env<'_>) -> Result<KeysToRevoke, Exit> {
         let config = self.common.server.config.clone().map(Into::into);
-        let (settings, _) = settings_for_keys(config, self.keys.clone(), env)?;
+        let settings = settings_for_keys(config, self.keys.clone(), env)?;
         let no_file = "no key file is given: add --keys FILE with the server's key file, or --config FILE; \
                        on a server without personal keys, use mles kick";
         let file = settings.keys;

@@ -115,7 +115,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
 
 /// Adds the pin if the link leads to this machine's server. Returns a note for the operator.
 fn add_own_pin(link: &mut Link, env: Env<'_>) -> Option<String> {
-    let (settings, _) = settings_for_keys(None, None, env).ok()?;
+    let settings = settings_for_keys(None, None, env).ok()?;
     // Without settings or a certificate, this machine may have no server, and needs no key.
     let has_certificate = |directory: PathBuf| !kept_certificates(&directory).is_empty();
     let has_server = settings.file.is_some() || data_directory(env).is_some_and(has_certificate);

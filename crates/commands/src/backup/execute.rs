@@ -26,8 +26,8 @@ use crate::shared::{Arguments, Failure, arguments, key_file};
 pub(crate) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
     let directory = &options.directory.clone().or_else(|| {
-        let (_, settings) = Installation::read(options.config.clone(), env)?;
-        settings.backup
+        let found = Installation::find(options.config.clone(), env).ok()?;
+        found.settings(env)?.backup
     });
     let missing = "give the directory for the backup, because the server has no setting backup";
     let directory = directory
@@ -142,7 +142,7 @@ fn find(options: Options, env: Env<'_>) -> Result<Found, Failure> {
         };
         return Ok(ask(&Client::find(&server.resolve(env)?)?)?);
     }
-    let installed = Installation::with_service(options.config, env)?;
+    let installed = Installation::find(options.config, env)?.complete()?;
     if installed.service.is_some()
         && Path::new(SERVICE_DIRECTORY)
             .read_dir()

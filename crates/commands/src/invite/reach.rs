@@ -1,7 +1,5 @@
 //! Says how far back a new key can read.
 
-use std::path::{Path, PathBuf};
-
 use mles_sansio::access::{Channels, Rule};
 use mles_sansio::history::{Retention, Retentions};
 use mles_server::keys::write_from;
@@ -54,16 +52,10 @@ pub(crate) fn matters(rule: &Rule, settings: &Settings, server: Option<&Client>)
         return (server.channels()).map_or(true, |rows| rows.iter().any(has_messages));
     }
 
-    let file = settings.file.as_deref().and_then(named_history_file);
+    // An implied file is in the directory of the server's user, who may not be the caller.
+    let is_known = settings.file.is_some() && settings.archive.data_directory.is_none();
+    let file = settings.history.file.as_ref().filter(|_| is_known);
     file.is_none_or(|file| file.try_exists().unwrap_or(true))
-}
-
-/// The history file that a configuration names. The settings of a command contain only a placeholder.
-fn named_history_file(config: &Path) -> Option<PathBuf> {
-    let args = ["mles".into(), "--config".into(), config.into()];
-    // Without variables, no file is implied, which would be in the directory of the command's user.
-    let settings = Settings::load(args.into_iter(), &|_| None);
-    settings.ok()?.history.file
 }
 
 /// Without a configuration file or an archive, the server probably has options that a command can't see.

@@ -26,7 +26,7 @@ const NO_DIRECTORY: &str = "there is no data directory: set HOME or XDG_DATA_HOM
 
 pub(crate) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let options: Options = arguments::parse(args)?;
-    let installed = Installation::with_service(options.config.clone(), env)?;
+    let installed = Installation::find(options.config.clone(), env)?.complete()?;
     let config_file = &*installed.config_file;
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let failed = |why| format!("nothing was restored: {why}");

@@ -19,7 +19,7 @@ pub(super) fn move_steps(
     }
     let home = owner::home_of(variable("SUDO_USER", env)?.to_str()?)?;
     let config = home.join(".local/share/mles/mles.toml");
-    let (_, service) = Installation::read(None, env)?;
+    let service = target.settings(env)?;
     if !config.exists() || service.keys.is_some() {
         return None;
     }

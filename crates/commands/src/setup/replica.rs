@@ -30,7 +30,7 @@ use crate::shared::installation::{Installation, Launcher};
 const INVITATION_FILE: &str = "replica.invitation";
 
 pub(super) fn run(path: &Path, env: Env<'_>) -> Result<ExitCode, Failure> {
-    let installed = Installation::with_service(Some(path.to_owned()), env)?;
+    let installed = Installation::find(Some(path.to_owned()), env)?.complete()?;
     let variables: Env<'_> = &|name| installed.variable(name, env);
     let installation = Launcher::of(path, env);
     let mut draft = Draft::read(path, variables)?;

@@ -1,5 +1,7 @@
 //! Finds the server that a command means, in the same way for every command.
 
+use mles_server::base::user::User;
+use mles_server::config::check::Check;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::ErrorKind;
@@ -17,7 +19,7 @@ pub(crate) struct Installation {
     pub(crate) config_file: PathBuf,
     /// Whether the operator has named that file.
     pub(crate) is_named: bool,
-    /// Present only after [`Installation::with_service`].
+    /// Present if the installed service runs this server.
     pub(crate) service: Option<Service>,
 }
 
@@ -27,7 +29,7 @@ pub(crate) struct Service {
         expect(dead_code, reason = "only the commands for stored messages need it")
     )]
     pub(crate) user: Option<String>,
-    variables: BTreeMap<String, String>,
+    variables: Result<BTreeMap<String, String>, String>,
 }
 
 /// Who starts a server.
@@ -60,51 +62,37 @@ impl Installation {
         let is_named = named.is_some();
         let file = named.or_else(|| usual_config(env));
         let file = file.ok_or("there is no home directory: set HOME, or add --config FILE")?;
+        let config_file =
+            std::path::absolute(file).map_err(|error| format!("--config: {error}"))?;
 
+        let unit = Unit::read(Path::new("/")).filter(|_| is_service(&config_file, env));
+        let service = unit.map(|unit| Service {
+            user: unit.words("User").pop(),
+            // systemd reads these files as root.
+            variables: User::CALLER.act(|| unit.variables()),
+        });
         Ok(Self {
-            config_file: std::path::absolute(file).map_err(|error| format!("--config: {error}"))?,
+            config_file,
             is_named,
-            service: None,
+            service,
         })
     }
 
-    /// The same with the user and the variables of the service, if the server is that service.
-    pub(crate) fn with_service(option: Option<PathBuf>, env: Env<'_>) -> Result<Self, String> {
-        let mut found = Self::find(option, env);
-        let Some(unit) = Unit::read(Path::new("/")) else {
-            return found;
-        };
-
-        // The service's file counts even if it is lost, or if an interrupted restore has moved it.
-        let is_packaged = unit.words("ExecStart").contains(&SERVICE_CONFIG.to_owned());
-        if is_packaged && !found.as_ref().is_ok_and(|found| found.is_named) {
-            found = Ok(Self {
-                config_file: SERVICE_CONFIG.into(),
-                is_named: false,
-                service: None,
-            });
-        }
-
-        let mut found = found?;
-        if Launcher::of(&found.config_file, env) == Launcher::Service {
-            found.service = Some(Service {
-                user: unit.words("User").pop(),
-                variables: unit.variables()?,
-            });
-        }
-        Ok(found)
-    }
-
-    /// Also reads the settings, with defaults in place of errors. `None` if the file is missing or unreadable.
-    pub(crate) fn read(option: Option<PathBuf>, env: Env<'_>) -> Option<(Self, Settings)> {
-        let found = Self::with_service(option.clone(), env).or_else(|_| Self::find(option, env));
-        let found = found.ok()?;
-        let file = found.file()?;
-
+    /// The settings, with defaults in place of errors. `None` if the file is missing or unreadable.
+    pub(crate) fn settings(&self, env: Env<'_>) -> Option<Settings> {
+        let file = self.file()?;
         let _reader = owner::of_settings(file).ok()?.enter();
         std::fs::File::open(file).ok()?;
-        let settings = Settings::of_file(Some(file), &|name| found.variable(name, env));
-        Some((found, settings))
+        Some(Settings::of_file(Some(file), &|name| {
+            self.variable(name, env)
+        }))
+    }
+
+    /// Fails if the service has variables that the caller can't read. A command that changes something needs them all.
+    pub(crate) fn complete(self) -> Result<Self, String> {
+        let variables = self.service.as_ref().map(|it| it.variables.as_ref());
+        variables.transpose()?;
+        Ok(self)
     }
 
     /// Fails if this is the service, and the caller may not read its settings.
@@ -127,31 +115,44 @@ impl Installation {
     /// A service has the variables of its unit, and any other server has those of this command.
     pub(crate) fn variable(&self, name: &str, env: Env<'_>) -> Option<OsString> {
         match &self.service {
-            Some(service) => service.variables.get(name).map(OsString::from),
+            Some(service) => service
+                .variables
+                .as_ref()
+                .ok()?
+                .get(name)
+                .map(OsString::from),
             None => env(name),
         }
     }
 }
 
-/// The settings for a command that changes the key file, and their file. The arguments are those of `--config` and
-/// `--keys`. A key file that the caller names replaces the usual server.
+/// The settings for a command that changes the key file. The arguments are those of `--config` and `--keys`. A key
+/// file that the caller names replaces the usual server.
 pub(crate) fn settings_for_keys(
     config: Option<OsString>,
     keys: Option<OsString>,
     env: Env<'_>,
-) -> Result<(Settings, Option<OsString>), Exit> {
-    let names_keys = keys.is_some() || variable("MLES_KEYS", env).is_some();
-    let found = Installation::find(None, env).ok();
-    let found = found.filter(|found| config.is_none() && (found.is_named || !names_keys));
+) -> Result<Settings, Exit> {
+    let own_keys = variable("MLES_KEYS", env);
+    let found = Installation::find(config.map(PathBuf::from), env).ok();
+    let found = found.filter(|found| found.is_named || keys.is_none() && own_keys.is_none());
     found.iter().try_for_each(Installation::require_access)?;
-    let file = config.or_else(|| Some(found?.file()?.into()));
+    let found = found
+        .map(Installation::complete)
+        .transpose()
+        .map_err(Exit::mistake)?;
 
-    let options = [("--config", file.clone()), ("--keys", keys)];
-    let options = options
-        .into_iter()
-        .filter_map(|(option, value)| Some([option.into(), value?]));
-    // `keep` needs a history file, which the service gets from its own environment. The commands never open it.
-    let start = ["mles", "--history-file", "history.db"].map(OsString::from);
-    let args = start.into_iter().chain(options.flatten());
-    Ok((Settings::load(args, env)?, file))
+    let file = found
+        .as_ref()
+        .and_then(Installation::file)
+        .map(OsString::from);
+    let options = [("config", file), ("keys", keys)].into_iter();
+    let options = Vec::from_iter(options.filter_map(|(name, value)| Some((name, value?))));
+    let env = |name: &str| match &found {
+        Some(found) if name != "MLES_KEYS" || own_keys.is_none() => found.variable(name, env),
+        Some(_) | None => env(name),
+    };
+    let mut check = Check::of_server(&options, &env, &[]);
+    let settings = Settings::read(&mut check, &env);
+    check.result().map(|()| settings)
 }

@@ -38,21 +38,21 @@ pub(crate) struct RunningServer {
 
 impl RunningServer {
     pub(crate) fn resolve(self, env: Env<'_>) -> Result<Location, Exit> {
-        let named = self.location.named_file(self.config.clone(), env);
-        if let Some(file) = named {
-            let Some((_, settings)) = Installation::read(Some(file.clone()), env) else {
+        if let Some(found) = self.location.named(self.config.clone(), env) {
+            let Some(settings) = found.settings(env) else {
                 let source = self.config.map_or("MLES_CONFIG", |_| "--config");
-                let error = format!("{source}: can't read '{}'", file.display());
-                return Err(Exit::mistakes(&[error]));
+                let file = found.config_file.display();
+                return Err(Exit::mistake(format!("{source}: can't read '{file}'")));
             };
-            return Ok(self.location.restrict_to(file, &settings, env));
+            return Ok(self.location.restrict_to(found.config_file, &settings, env));
         }
 
         let usual = self.location.resolve(env);
         if !matches!(usual, Location::Search { port: None, .. }) {
             return Ok(usual);
         }
-        let control = Installation::read(None, env).and_then(|(_, settings)| settings.control);
+        let found = Installation::find(None, env).ok();
+        let control = found.and_then(|found| found.settings(env)?.control);
         let of_settings = control.map(Location::Socket);
         let running = of_settings.filter(|socket| !Client::find_all(socket).is_empty());
         Ok(running.unwrap_or(usual))
@@ -64,14 +64,14 @@ impl ServerLocation {
         self.port.is_some() || self.control.is_some()
     }
 
-    /// The configuration file by which the operator has named the server. `config` is the argument of `--config`.
+    /// The server that the operator has named by its configuration file. `config` is the argument of `--config`.
     /// `--port` and `--control` override `MLES_CONFIG`, as every option overrides a variable.
-    fn named_file(&self, config: Option<PathBuf>, env: Env<'_>) -> Option<PathBuf> {
+    fn named(&self, config: Option<PathBuf>, env: Env<'_>) -> Option<Installation> {
         if config.is_none() && self.is_given() {
             return None;
         }
         let found = Installation::find(config, env).ok()?;
-        found.is_named.then_some(found.config_file)
+        found.is_named.then_some(found)
     }
 
     /// Accepts only the server that has read `file`. A port or a socket proves nothing, because two files can name
@@ -106,8 +106,8 @@ impl ServerLocation {
         settings: &Settings,
         env: Env<'_>,
     ) -> Location {
-        if let Some(file) = self.named_file(config.map(PathBuf::from), env) {
-            return self.restrict_to(file, settings, env);
+        if let Some(found) = self.named(config.map(PathBuf::from), env) {
+            return self.restrict_to(found.config_file, settings, env);
         }
 
         let location = self.resolve_with(settings, env);

@@ -27,7 +27,10 @@ pub fn is_service(config: &Path, env: Env<'_>) -> bool {
 
 /// The configuration that `mles setup` writes, and that the other commands read, unless an option names one.
 pub fn usual_config(env: Env<'_>) -> Option<PathBuf> {
-    let of_service = Some(PathBuf::from(SERVICE_CONFIG)).filter(|path| path.exists());
+    // The service's file counts even if it is lost, or if an interrupted restore has moved it.
+    let is_packaged = |unit: Unit| unit.words("ExecStart").contains(&SERVICE_CONFIG.to_owned());
+    let of_service = Some(PathBuf::from(SERVICE_CONFIG))
+        .filter(|path| path.exists() || Unit::read(Path::new("/")).is_some_and(is_packaged));
     of_service.or_else(|| Some(data_directory(env)?.join("mles.toml")))
 }
 

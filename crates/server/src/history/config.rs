@@ -53,7 +53,7 @@ pub struct ArchiveSettings {
     /// Whether the server has keys, or admits no client.
     pub is_closed: bool,
     /// The directory of the history file, if `--keep` has implied that file.
-    pub(crate) data_directory: Option<PathBuf>,
+    pub data_directory: Option<PathBuf>,
     /// The server that has the archive, unless that is this server. [`HistorySettings::file`] may then be unset.
     pub server: Option<Address>,
 }

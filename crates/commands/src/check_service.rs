@@ -24,7 +24,7 @@ pub(super) fn run() -> Option<ExitCode> {
         ));
         return Some(exit_code(Err(serve::execute_with(
             &file,
-            &["--check-config"],
+            ["--check-config".into()],
         ))));
     }
     if std::env::vars_os().any(|(name, _)| name.as_encoded_bytes().starts_with(b"MLES_")) {

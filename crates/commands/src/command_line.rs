@@ -33,6 +33,7 @@ fn command() -> Command {
          itself when it restarts. To run the check, use mles restart --check.";
     let check_restart = Arg::new("check-restart").action(ArgAction::SetTrue);
     let version = Arg::new("version").short('V').long("version");
+    let help = Arg::new("help").short('h').long("help");
     let commands = table::subcommands().map(|command| {
         let about = command.get_about().map(ToString::to_string);
         command.about(first_sentence(&about.unwrap_or_default()).to_owned())
@@ -46,10 +47,18 @@ fn command() -> Command {
         .after_help("Without a command, the program runs the server. --help lists all options.")
         .after_long_help(include_str!("command_line/after_help.txt").trim_end())
         .disable_version_flag(true)
+        .disable_help_flag(true)
+        .next_help_heading("Checks and help")
         .args([
-            describe(version.action(ArgAction::Version), "", "Print version", &[]),
             describe(check_config.long("check-config"), "", check, &[]),
             describe(check_restart.long("check-restart"), "", restart, &[]),
+            describe(
+                help.action(ArgAction::Help),
+                "",
+                "Print this help, or a summary with -h",
+                &[],
+            ),
+            describe(version.action(ArgAction::Version), "", "Print version", &[]),
         ])
         .subcommands(commands)
 }

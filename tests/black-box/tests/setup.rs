@@ -6,7 +6,10 @@ use std::sync::Arc;
 
 use black_box::{Binary, Ended, Launch, TempDir, Terminal, Tool, header, unused_port};
 
-black_box::suite!(three_commands_give_a_closed_server_and_a_link,);
+black_box::suite!(
+    three_commands_give_a_closed_server_and_a_link,
+    the_options_of_serve_override_the_settings,
+);
 
 black_box::once!(
     a_former_address_is_reported_and_one_command_changes_it,
@@ -95,6 +98,31 @@ fn three_commands_give_a_closed_server_and_a_link(binary: &Binary) {
     let again = run(binary, &line, &variables);
     assert_eq!(link(&again), own);
     assert!(next_commands(&again)[0].starts_with("restart"), "{again:?}");
+}
+
+fn the_options_of_serve_override_the_settings(binary: &Binary) {
+    let folder = TempDir::new();
+    let config = folder.file("mles.toml", "limit = 7\noutbox = '8KiB'");
+    let serve = |options: &str| run_with(binary, &format!("serve {options}"), &config, &folder);
+
+    let checked = serve("-l 5 --ntfy true --check-config");
+    checked.assert_code(0);
+    let rows = Vec::from_iter(
+        checked
+            .stdout
+            .iter()
+            .map(|row| Vec::from_iter(row.split_whitespace())),
+    );
+    let in_file = format!("({config}:2)");
+    for row in [
+        ["limit", "5", "(--limit)"],
+        ["ntfy", "true", "(--ntfy)"],
+        ["outbox", "8KiB", &in_file],
+    ] {
+        assert!(rows.contains(&row.to_vec()), "{row:?}: {checked:?}");
+    }
+    serve("--limit many").assert_code(2);
+    serve("--limt 5").assert_code(2);
 }
 
 fn the_address_selects_the_certificate_and_appears_in_later_links(binary: &Binary) {

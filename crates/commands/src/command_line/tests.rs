@@ -56,6 +56,23 @@ fn help_mentions_every_option_and_fits_a_terminal() {
     );
 }
 
+#[test]
+fn help_begins_with_the_common_options() {
+    let long = print("--help");
+    let parts = [
+        "\nCommon options:",
+        " --config <",
+        " --port <",
+        " --keys <",
+        "\nAddress and certificate:",
+        "\nKeys:",
+        " --limit <",
+    ];
+    let places = parts.map(|part| long.find(part));
+    assert!(places[0].is_some() && places.is_sorted(), "{places:?}");
+    assert!(!long.contains("\nOptions:"));
+}
+
 /// It is read at a glance: the commands first, then the options that nearly everybody needs.
 #[test]
 fn brief_help() {
@@ -72,9 +89,9 @@ fn brief_help() {
         "  pub  ",
         "  sub  ",
         "mles --help lists all options",
+        " --config ",
         " --domains ",
         " --keys ",
-        " --config ",
         "Examples:",
     ];
     let places = places.map(|part| brief.find(part));

@@ -7,29 +7,32 @@ use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use super::exit::{Exit, refuse_in};
 use super::kind::Kind;
 use super::table;
-use super::table::{CONFIG, GENERAL, SECTIONS, Setting};
+use super::table::{CONFIG, SECTIONS, Setting};
 use crate::base::units;
 
 /// The name and the value of each option.
 pub type Options = Vec<(&'static str, OsString)>;
 
-/// The options of all settings.
+/// The options of all settings under their tasks, after the common ones.
 pub fn command() -> Command {
-    let sections = SECTIONS.iter().flat_map(|(section, settings)| {
-        let heading = (*section != GENERAL).then_some(*section);
-        settings
-            .iter()
-            .flat_map(|setting| {
-                [argument(setting)]
-                    .into_iter()
-                    .chain(former_argument(setting))
-            })
-            .map(move |argument| argument.help_heading(heading))
-    });
+    let in_sections = SECTIONS
+        .iter()
+        .flat_map(|(section, settings)| settings.iter().map(|it| (*section, it)));
+    let (common, others): (Vec<_>, Vec<_>) =
+        in_sections.partition(|(_, it)| !it.summary.is_empty());
+    let common = [CONFIG]
+        .into_iter()
+        .chain(common.into_iter().map(|(_, it)| it));
+    let arguments = common
+        .map(|it| ("Common options", it))
+        .chain(others)
+        .flat_map(|(heading, it)| {
+            let names = [argument(it)].into_iter().chain(former_argument(it));
+            names.map(move |argument| argument.help_heading(heading))
+        });
     Command::new("mles")
         .allow_negative_numbers(true)
-        .args(sections)
-        .arg(argument(CONFIG))
+        .args(arguments)
 }
 
 /// Splits a command line that contains only settings.

@@ -24,7 +24,7 @@ pub struct Setting {
     pub(crate) default: &'static str,
     /// What the configuration file shows in place of the default; several are an array.
     pub(crate) example: &'static [&'static str],
-    /// The line of `mles -h`, which leaves out settings without one.
+    /// The line of `mles -h`. Only the common settings have one.
     pub(crate) summary: &'static str,
     /// Full sentences, with the keys of other settings in backticks.
     pub(crate) help: &'static str,
@@ -101,7 +101,8 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// reverse proxy or a forwarded port. It does not change where the server listens.
         "public-url": Text("URL", 1), default: "from the certificate's name and the port",
             example: &["https://example.org/"];
-
+    }
+    "Keys" {
         /// File whose first line is the shared key, which works like one password for all clients. Spaces and quotes
         /// are part of the key. You can set MLES_KEY to the key instead, but not both. For personal keys, see `keys`.
         /// If the server has neither kind of key, anyone who can connect can read and publish.
@@ -219,6 +220,13 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// channels lose their oldest data. Large messages such as photos come first. Requires `keep`.
         "keep-bytes": Number(Bytes, MIB..=65_536 * GIB), default: "4GiB", example: &["20GiB"];
 
+        /// Read the archive of this server instead of storing one. Use it for servers behind a load balancer, so that
+        /// all of them return the same older messages. Both servers need the same `keep` and the same peer key, and
+        /// must use the same `backbone`. In a network of peers, the archive server must be the root. Its certificate is
+        /// checked like that of a peer.
+        "archive-server": Text("URL", 1), example: &["https://archive.internal"];
+    }
+    "Backups and replicas" {
         /// Directory for a daily backup. The server keeps its last 7 daily backups and 4 weekly ones, or fewer if the
         /// disk is full. It never removes the last good backup, or anything that it has not made. It retries a failed
         /// backup every hour, and on SIGHUP.
@@ -234,12 +242,6 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// File with the invitation of this replica, from mles setup. The replica then also copies its peer's
         /// settings and keys, and admits no client.
         "replica-invitation": File(1), example: &["replica.invitation"];
-
-        /// Read the archive of this server instead of storing one. Use it for servers behind a load balancer, so that
-        /// all of them return the same older messages. Both servers need the same `keep` and the same peer key, and
-        /// must use the same `backbone`. In a network of peers, the archive server must be the root. Its certificate is
-        /// checked like that of a peer.
-        "archive-server": Text("URL", 1), example: &["https://archive.internal"];
     }
     "Sessions" {
         /// Maximum size of one message. If a client sends a larger message, the server closes its session.
@@ -379,11 +381,10 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
         /// Channel that receives the alarms of `expect`. Its readers learn the names of the watched channels.
         "alarm-channel": Text("NAME", 1), example: &["alarms"];
     }
-    "Logging" {
+    "Monitoring" {
         /// Format of the log. Use text, or json for one JSON object per line. RUST_LOG sets the log level.
         "log-format": Text("FORMAT", 1), default: "text";
-    }
-    "Monitoring" {
+
         /// Channel on which the server publishes each lasting problem of mles status as an alert. The alert is marked as
         /// resolved when the problem ends. It names only the kind of problem, so other users may read the channel.
         "problem-channel": Text("NAME", 1), example: &["server"];
@@ -397,9 +398,6 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
         "control": File(1), default: "in the data directory", example: &["/run/mles/control.sock"];
     }
 };
-
-/// The first section: `--help` lists it with the general options.
-pub(crate) const GENERAL: &str = SECTIONS[0].0;
 
 /// The option for the file with the others.
 pub(crate) const CONFIG: &Setting = &Setting {

@@ -161,13 +161,13 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -V -h --listen --port --tls-cert --tls-key --domains --tls-self-signed --public-url --shared-key-file --key-file --keys --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --backup --replica --replicas --replica-invitation --archive-server --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control --version --config --check-config --check-restart --help setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -h -V --config --port --domains --tls-self-signed --keys --listen --tls-cert --tls-key --public-url --shared-key-file --key-file --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --archive-server --backup --replica --replicas --replica-invitation --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control --check-config --check-restart --help --version setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
-                --listen)
+                --config)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -176,14 +176,6 @@ _mles() {
                     return 0
                     ;;
                 -p)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --tls-cert)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --tls-key)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -199,6 +191,22 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --keys)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --listen)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tls-cert)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tls-key)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --public-url)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -208,10 +216,6 @@ _mles() {
                     return 0
                     ;;
                 --key-file)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --keys)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -343,6 +347,10 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
+                --archive-server)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
                 --backup)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
@@ -356,10 +364,6 @@ _mles() {
                     return 0
                     ;;
                 --replica-invitation)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --archive-server)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -503,10 +507,6 @@ _mles() {
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
-                --config)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
                 *)
                     COMPREPLY=()
                     ;;
@@ -515,7 +515,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__backup)
-            opts="-p -h --config --daily --port --control --help"
+            opts="-p --config --daily --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -545,7 +545,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__channels)
-            opts="-p -h --json --config --port --control --help"
+            opts="-p --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -575,7 +575,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__erase)
-            opts="-c -y -p -h --name --channel --id --since --before --no-rewrite --rewrite-only --address --yes --json --config --port --control --help"
+            opts="-c -y -p --name --channel --id --since --before --no-rewrite --rewrite-only --address --yes --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -633,7 +633,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__grant)
-            opts="-c -p -h --channel --from --list --remove --line --config --keys --port --control --help"
+            opts="-c -p --channel --from --list --remove --line --config --keys --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1019,7 +1019,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__history)
-            opts="-h --export --files --forget --backup --check --help"
+            opts="--export --files --forget --backup --check"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1049,7 +1049,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__invite)
-            opts="-c -u -p -h --channel --until --from --rate --moderate --list --read --write --name --free-names --show --replace --line --config --keys --url --port --control --help"
+            opts="-c -u -p --channel --until --from --rate --moderate --list --read --write --name --free-names --show --replace --line --config --keys --url --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1119,7 +1119,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__keys)
-            opts="-h --json --config --keys --help"
+            opts="--json --config --keys"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1141,7 +1141,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__kick)
-            opts="-c -p -h --name --address --channel --for --lift --json --config --port --control --help"
+            opts="-c -p --name --address --channel --for --lift --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1191,7 +1191,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__messages)
-            opts="-c -p -h --name --channel --last --json --config --port --control --help"
+            opts="-c -p --name --channel --last --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1237,7 +1237,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__pub)
-            opts="-c -u -m -l -f -b -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --names --message --lines --file --filename --title --priority --tags --click --caption --binary --timeout --help"
+            opts="-c -u -m -l -f -b --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --names --message --lines --file --filename --title --priority --tags --click --caption --binary --timeout"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1327,7 +1327,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__replica)
-            opts="-h --url --config --help add remove overwrite"
+            opts="--url --config add remove overwrite"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1349,7 +1349,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__restart)
-            opts="-p -h --check --json --config --port --control --help"
+            opts="-p --check --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1379,7 +1379,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__restore)
-            opts="-h --take-over --keep-keys --revive-keys --revive-messages --allow-damage --config --help"
+            opts="--take-over --keep-keys --revive-keys --revive-messages --allow-damage --config"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1397,7 +1397,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__revoke)
-            opts="-p -h --line --keys --json --config --port --control --help"
+            opts="-p --line --keys --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1435,7 +1435,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__secret)
-            opts="-h --title --secret-file --help"
+            opts="--title --secret-file"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1457,13 +1457,349 @@ _mles() {
             return 0
             ;;
         mles__subcmd__serve)
-            opts="-h --config --help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f --config --check-config --port --domains --tls-self-signed --keys --listen --tls-cert --tls-key --public-url --shared-key-file --key-file --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --archive-server --backup --replica --replicas --replica-invitation --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
             fi
             case "${prev}" in
                 --config)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --port)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -p)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --domains)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -d)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tls-self-signed)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keys)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --listen)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tls-cert)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --tls-key)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --public-url)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --shared-key-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --key-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --private-channels)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --email)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -e)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --cache)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -c)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --staging)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -s)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --acme-directory)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --acme-ca)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --acme-profile)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --acme-eab-kid)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --acme-eab-key-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --wwwroot)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -w)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --compression-cache)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -C)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --cors)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --web-header)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --proxy)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -P)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --redirect)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -r)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --redirect-port)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --listen-plain)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --trusted-proxy)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -l)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --history-channel-bytes)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --history-bytes)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --history-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keep)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --keep-bytes)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --archive-server)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --backup)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --replica)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --replicas)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --replica-invitation)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --max-message)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --outbox)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --replay-timeout)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --handshake-timeout)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --header-timeout)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --ping-interval)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --probe-timeout)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --stop-timeout)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --memory)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --max-sessions)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --max-pending-connections)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                -f)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --filelimit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --rate-limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --per-ip-limit)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --send-rate)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --threads)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --backbone)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peer)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peers-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peers-url)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peers-url-interval)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peer-key-file)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --open-peering)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peer-ca)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --peer-fingerprint)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --bridge)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --push-service)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --ntfy)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --expect)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --alarm-channel)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --log-format)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --problem-channel)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --metrics)
+                    COMPREPLY=($(compgen -f "${cur}"))
+                    return 0
+                    ;;
+                --control)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;
@@ -1475,7 +1811,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__setup)
-            opts="-u -c -h --name --change-address --replica --channel --config --help"
+            opts="-u -c --name --change-address --replica --channel --config"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1509,7 +1845,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__status)
-            opts="-p -h --json --config --port --control --help"
+            opts="-p --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1539,7 +1875,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__sub)
-            opts="-c -u -n -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --feed --history --timeout --count --raw --json --names --live --last --since --state-file --help"
+            opts="-c -u -n --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --feed --history --timeout --count --raw --json --names --live --last --since --state-file"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1613,7 +1949,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__talk)
-            opts="-c -u -h --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --plain --help"
+            opts="-c -u --channel --key-file --secret-file --ca --fingerprint --insecure --retry --name --plain"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1659,7 +1995,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__trust__subcmd__clock)
-            opts="-y -p -h --yes --json --config --port --control --help"
+            opts="-y -p --yes --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -1689,7 +2025,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__who)
-            opts="-c -p -h --name --address --channel --json --config --port --control --help"
+            opts="-c -p --name --address --channel --json --config --port --control"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0

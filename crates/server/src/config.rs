@@ -13,10 +13,6 @@ pub mod kind;
 pub(crate) mod layer;
 pub mod options;
 mod service_links;
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "this build makes no backups")
-)]
 pub mod settings_text;
 pub mod table;
 mod typos;

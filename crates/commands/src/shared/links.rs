@@ -21,7 +21,7 @@ pub(crate) fn public_page(settings: &Settings) -> Result<String, String> {
     settings
         .public_url
         .clone()
-        .map_or_else(|| page_of(&settings), Ok)
+        .map_or_else(|| page_of(settings), Ok)
 }
 
 /// The address of the page that follows from the certificate and the port.

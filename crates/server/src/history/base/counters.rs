@@ -27,18 +27,21 @@ pub(crate) struct HistoryFileState {
 
 impl HistoryFile {
     /// The size of the file, and the number of messages so far that could not be written at first.
+    #[cfg(feature = "history")]
     pub(crate) fn set(&self, bytes: u64, missed: u64) {
         let (state, _) = &mut *lock(&self.0);
         (state.bytes, state.missed) = (bytes, missed);
     }
 
     /// Since when a message waits to be written, if one does. A wait that goes on keeps its start.
+    #[cfg(feature = "history")]
     pub(crate) fn set_waiting(&self, since: Option<Instant>) {
         let (_, waiting) = &mut *lock(&self.0);
         *waiting = since.map(|since| waiting.unwrap_or(since));
     }
 
     /// Records whether the thread that writes the file is running.
+    #[cfg(feature = "history")]
     pub(crate) fn set_open(&self, is_open: bool) {
         lock(&self.0).0.is_open = is_open;
     }

@@ -7,9 +7,9 @@ use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_common::io::address::Address;
 use mles_server::config::table::PEERS_MAX;
 use mles_server::peers::config::Peering;
-use mles_server::settings::Settings;
 use mles_server::peers::fetch;
 use mles_server::peers::list::{MAX_LIST, PeerList, PeerSource};
+use mles_server::settings::Settings;
 
 use crate::answer::printable;
 use crate::node::{List, one_of};

@@ -6,9 +6,9 @@ use mles_common::io::units;
 use mles_sansio::feed::{Cursor, List};
 use mles_sansio::history::Retention;
 use mles_sansio::{EntryId, Sent};
+use mles_server::fuzz;
 use mles_server::peers::backbone_address::EngineAddress;
 use mles_server::web::proxy::rule::ProxyRule;
-use mles_server::fuzz;
 
 use crate::parsers::Check::Text;
 use crate::parsers::{Parsers, round_trip};

@@ -73,7 +73,7 @@ static PEERING: LazyLock<Peering> = LazyLock::new(|| {
     let line = "mles --port 0 --open-peering --peers-url https://lists.example/peers";
     let words = line.split(' ').map(Into::into);
     let settings = Settings::load(words, &|_| None);
-    settings.expect("a configuration").config.peering
+    settings.expect("a configuration").peering
 });
 
 impl Run {

@@ -22,6 +22,9 @@ pub(crate) mod submission;
 /// If the server has a history file, the receiver gets a signal when a change is stored there.
 pub(crate) type Commit = Option<Receiver<()>>;
 
+/// A correction leaves the dates that are at most this far ahead, in microseconds.
+const HOUR: u64 = 3_600_000_000;
+
 /// A handle to the node's history and to its file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
@@ -55,12 +58,19 @@ impl History {
         })
     }
 
-    /// The latest archived date that is not ahead of the clock. It is 0 without a readable archive.
-    pub(crate) fn latest_past_date(&self) -> u64 {
-        let reader = self.file.as_ref().map(|(_, reader)| reader);
-        reader
-            .and_then(|reader| reader.latest_date(self.machine.unix()).ok())
-            .unwrap_or(0)
+    /// The input with which the operator confirms the clock. It reads the archive.
+    pub(crate) fn confirmation(&self) -> Input {
+        let now = self.machine.unix();
+        let latest = |limit| match &self.file {
+            Some((_, reader)) => reader.latest_date(limit).ok(),
+            None => Some(0),
+        };
+        // Another server's archive can have any dates.
+        let kept = latest(now + HOUR).filter(|_| self.remote.is_none());
+        Input::TrustClock {
+            floor: latest(now).unwrap_or(0),
+            kept: kept.unwrap_or(u64::MAX),
+        }
     }
 
     /// The retention and the archive of a channel, if it is kept.

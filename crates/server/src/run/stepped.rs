@@ -220,9 +220,9 @@ impl Services {
         reading.delete(&message.record, None).ok()
     }
 
-    /// The floor that `mles trust-clock` uses.
-    pub fn latest_past_date(&self) -> u64 {
-        self.history.latest_past_date()
+    /// The input of `mles trust-clock`.
+    pub fn confirmation(&self) -> mles_sansio::history::Input {
+        self.history.confirmation()
     }
 
     /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done

@@ -106,12 +106,12 @@ impl Node {
                     .restore(self.cx.now, trusted, newest);
                 self.hide_doubted_dates();
             }
-            Input::TrustClock { floor } => {
+            Input::TrustClock { floor, kept } => {
                 self.cx.trust_clock();
                 if let Some(calendar) = &mut self.cx.calendar {
                     calendar.floor = floor;
                 }
-                self.check_dates();
+                self.check_dates_with(kept);
             }
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)

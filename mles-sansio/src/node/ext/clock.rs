@@ -47,6 +47,12 @@ impl Node {
     /// Call it before an input that can depend on dates.
     #[inline]
     pub(super) fn check_dates(&mut self) {
+        self.check_dates_with(u64::MAX);
+    }
+
+    /// `kept` is the latest archived date that a correction would leave as it is.
+    #[inline]
+    pub(super) fn check_dates_with(&mut self, kept: u64) {
         let cx = &mut self.cx;
         let Some(calendar) = &mut cx.calendar else {
             return;
@@ -65,7 +71,7 @@ impl Node {
 
         if is_wrong {
             let is_exact = latest - cx.now.unix <= least_error.saturating_add(DRIFT_MAX);
-            self.correct_all_dates(latest, floor, is_exact); // V8.3
+            self.correct_all_dates(latest, floor, kept, is_exact); // V8.3
         }
         self.hide_doubted_dates();
     }
@@ -86,7 +92,7 @@ impl Node {
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, latest: u64, floor: u64, is_exact: bool) {
+    fn correct_all_dates(&mut self, latest: u64, floor: u64, kept: u64, is_exact: bool) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
@@ -126,7 +132,7 @@ impl Node {
             self.report_backdating();
         }
         if let Some(calendar) = &mut self.cx.calendar {
-            calendar.shorten_doubt(now.max(correction.floor));
+            calendar.shorten_doubt(kept.clamp(now, latest_right).max(correction.floor));
         }
         self.cx.out.emit(Output::CorrectDates(correction));
         self.cx.store_time(false);

@@ -57,8 +57,8 @@ impl World<'_> {
                     .is_some()
             {
                 let services = self.processes[process].services.as_ref();
-                let floor = services.expect("the process runs").latest_past_date();
-                self.input(process, history::Input::TrustClock { floor });
+                let confirmation = services.expect("the process runs").confirmation();
+                self.input(process, confirmation);
             }
         }
         self.ledger.audit_at = Some(self.now());

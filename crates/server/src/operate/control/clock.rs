@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use mles_sansio::history::Input;
 use mles_sansio::{Node, Now};
 use serde::{Deserialize, Serialize};
 
@@ -53,14 +52,14 @@ pub fn trust_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReadin
 
 impl Operator {
     pub(super) fn trust_clock(&self) -> Result<ClockReading, String> {
-        let floor = self.history.latest_past_date();
+        let confirmation = self.history.confirmation();
         let answer = self.history.ask(move |thread| {
             let reading = ClockReading::of(thread.node(), thread.now());
             if Duration::from_micros(reading.time) < EARLIEST {
                 return Err("nothing was changed, because the server's clock shows a year before 2020: set the clock");
             }
             if reading.lag_seconds.is_some() {
-                thread.step(Input::TrustClock { floor }.into());
+                thread.step(confirmation.into());
             }
             Ok((reading, thread.commit()))
         });

@@ -17,7 +17,8 @@ use crate::shared::{Arguments, Failure, arguments};
 /// Start the server that mles setup has made.
 ///
 /// The server runs until you press Ctrl-C. The command accepts the server's options, which
-/// mles --help lists. They override the settings, as in mles serve --port 9000.
+/// mles --help lists. They override the settings, as in mles serve --log-format json. Other
+/// commands, such as mles invite, read only the settings.
 #[derive(Parser)]
 #[command(name = "mles serve", verbatim_doc_comment, allow_negative_numbers = true, args = server_options())]
 pub(super) struct Options {
@@ -43,14 +44,14 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let installation = Installation::find(config, env)?;
     let error = |line: String| Failure::from(Exit::mistakes(&[line]));
     let Some(file) = installation.file() else {
-        let setup = hint::command("setup --name YOUR_NAME");
+        let setup = format!("{} setup --name YOUR_NAME", hint::program());
         return Err(error(format!("no server is set up yet: run {setup}")));
     };
 
     // Without the service's user and variables, this would be a second, empty server.
     if installation.service.is_some() {
-        let why = "the service runs this server: start it with sudo systemctl start mles, or choose another server \
-                   with --config FILE";
+        let why = "the service runs this server: start it with sudo systemctl start mles, check it with sudo mles \
+                   --check-config, or choose another server with --config FILE";
         return Err(error(why.to_owned()));
     }
     let others = options::of(&given)

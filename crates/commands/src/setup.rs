@@ -129,7 +129,10 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<SetupCommand, Exit> 
     }
     let path = config_path(given.config, env)?;
     let installation = Launcher::of(&path, env);
-    let mut draft = Draft::read(&path, env)?;
+    let installed = Installation::find(Some(path.clone()), env).and_then(Installation::complete);
+    let installed = installed.map_err(error)?;
+    let variables: Env<'_> = &|name| installed.variable(name, env);
+    let mut draft = Draft::read(&path, variables)?;
     address::add(
         &mut draft,
         given.domain.as_deref(),

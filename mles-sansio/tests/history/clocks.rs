@@ -291,7 +291,10 @@ fn after_a_correction_a_later_key_reads_only_new_messages() {
     let mut server = after_a_jump_in_an_earlier_run();
     invite_guest(&mut server, START + 8);
     // This floor makes the corrected date too late.
-    server.step(Input::TrustClock { floor: START + 9, kept: 0 });
+    server.step(Input::TrustClock {
+        floor: START + 9,
+        kept: 0,
+    });
     server.world.advance(HOUR + HOUR / 60);
     server.post("m1");
     assert_eq!(count_for_guest(&server), 1);

@@ -134,7 +134,7 @@ pub(crate) fn settings_for_keys(
     env: Env<'_>,
 ) -> Result<Settings, Exit> {
     let own_keys = variable("MLES_KEYS", env);
-    let found = Installation::find(config.map(PathBuf::from), env).ok();
+    let found = Installation::find(config.clone().map(PathBuf::from), env).ok();
     let found = found.filter(|found| found.is_named || keys.is_none() && own_keys.is_none());
     found.iter().try_for_each(Installation::require_access)?;
     let found = found
@@ -142,10 +142,8 @@ pub(crate) fn settings_for_keys(
         .transpose()
         .map_err(Exit::mistake)?;
 
-    let file = found
-        .as_ref()
-        .and_then(Installation::file)
-        .map(OsString::from);
+    // An error names the file as it was typed.
+    let file = config.or_else(|| Some(found.as_ref()?.file()?.into()));
     let options = [("config", file), ("keys", keys)].into_iter();
     let options = Vec::from_iter(options.filter_map(|(name, value)| Some((name, value?))));
     let env = |name: &str| match &found {

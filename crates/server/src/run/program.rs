@@ -9,8 +9,8 @@ use mles_common::io::panics::{PanicHandler, with_panic_handler};
 use crate::base::{logging, service_manager};
 use crate::config::Exit;
 use crate::operate::{handover, restart_check};
-use crate::settings::Settings;
 use crate::settings::warnings::{former_address_warning, unused_config_warning};
+use crate::settings::{Settings, changes};
 
 /// Runs `server` with the settings from `load`. An error of `server` is one line that says what to do.
 pub fn run(
@@ -26,6 +26,8 @@ pub fn run(
             return quit(&restart_check::answer(exit_now));
         }
     };
+    // A runtime may change its copy.
+    changes::remember(&settings);
     let filter = std::env::var_os("RUST_LOG");
     let on_panic: PanicHandler = Arc::new(exit_after_panic);
     let start_log = || logging::start(settings.log_format, filter.as_deref());

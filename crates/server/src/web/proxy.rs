@@ -26,7 +26,7 @@ mod exchange;
 pub(crate) mod fuzz;
 mod headers;
 mod link;
-pub(crate) mod rule;
+pub mod rule;
 
 use std::cmp::Reverse;
 use std::io::ErrorKind;

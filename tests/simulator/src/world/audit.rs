@@ -1,6 +1,6 @@
 //! The end of a run: the faults are over, every kind of reader reads everything, and the ledger judges.
 
-use mles_sansio::{Node, Now, history};
+use mles_sansio::{Node, Now};
 
 use super::{Detail, World};
 use crate::coverage::Rare;

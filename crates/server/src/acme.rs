@@ -101,4 +101,5 @@ pub use challenges::{ACME_TLS, Challenges};
 pub use clock::{Clock, Wake};
 pub use config::external_key;
 pub use service::Acme;
+pub(crate) use service::OrderStates;
 pub use settings::{LETS_ENCRYPT, LETS_ENCRYPT_STAGING, Settings};

@@ -11,6 +11,7 @@ pub mod locked_file;
 pub mod logging;
 pub(crate) mod node_handle;
 pub(crate) mod periodic;
+pub(crate) mod problem;
 pub(crate) mod refusals;
 pub(crate) mod service_manager;
 pub mod terminal;

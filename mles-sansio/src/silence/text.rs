@@ -4,8 +4,10 @@ use alloc::format;
 use alloc::string::String;
 use core::time::Duration;
 
+use crate::alert::sequence::{Search, State, Version};
 use crate::alert::{Fields, Priority};
-use crate::api::Frame;
+use crate::api::{Frame, Record};
+use crate::control::SERVER_UID;
 
 /// A title contains this many characters of a channel's name.
 const NAME_MAX: usize = 64;
@@ -21,26 +23,56 @@ pub(super) fn alarm(
     since: u64,
     expected: Duration,
     link_lost: Option<u64>,
-) -> Frame {
+) -> Report {
     let (since, expected) = (date(since), interval(expected));
     let mut text = format!("No message since {since}; one is expected every {expected}.");
     if let Some(lost) = link_lost.map(date) {
         text += &format!(" A link to another server was lost at {lost}, which may be the cause.");
     }
-    compose(channel, "is silent", &text, Priority::High)
+    compose(channel, "is silent", text, State::Open)
 }
 
-pub(super) fn recovery(channel: &str, since: u64) -> Frame {
+pub(super) fn recovery(channel: &str, since: u64) -> Report {
     let text = format!("It had been silent since {}.", date(since));
-    compose(channel, "is back", &text, Priority::Default)
+    compose(channel, "is back", text, State::Resolved)
 }
 
-fn compose(channel: &str, state: &str, text: &str, priority: Priority) -> Frame {
+fn compose(channel: &str, words: &str, text: String, state: State) -> Report {
     let name: String = channel.chars().take(NAME_MAX).collect();
     let mut fields = Fields::default();
-    fields.set_title(&format!("{name} {state}"));
-    fields.set_priority(priority);
-    Frame::text(fields.compose(text))
+    fields.set_title(&format!("{name} {words}"));
+    if state == State::Open {
+        fields.set_priority(Priority::High);
+    }
+    // The space makes the ID a hash, which no other alert of the server has.
+    let version = Version::new(&format!("silence {channel}"), state);
+    Report {
+        fields,
+        text,
+        version,
+    }
+}
+
+/// An alarm, or the update that resolves it.
+pub(crate) struct Report {
+    fields: Fields,
+    text: String,
+    version: Version,
+}
+
+impl Report {
+    /// `earlier` are the messages of the alarm channel, newest first.
+    pub(crate) fn frame<'a>(
+        mut self,
+        channel: &str,
+        mut earlier: impl Iterator<Item = &'a Record>,
+    ) -> Frame {
+        let mut search = Search::new(self.version, SERVER_UID.into(), None, &self.fields);
+        _ = earlier.try_for_each(|record| search.visit(channel, record));
+        let version = search.finish();
+        version.add_tags(&mut self.fields);
+        Frame::text(self.fields.compose(&self.text) + &version.reference())
+    }
 }
 
 /// In the largest unit that gives a whole number.

@@ -11,7 +11,7 @@ use core::time::Duration;
 use super::{Expectations, Input, Output, WATCHES_MAX, Watch, text};
 use crate::access::Channels;
 use crate::api::limits::{BATCH, NUMBER_MAX};
-use crate::api::{self, Frame, GroupId, Instant, Name};
+use crate::api::{self, GroupId, Instant, Name};
 use crate::context::{Context, Deadline, Work};
 use crate::feed::Scope;
 
@@ -219,7 +219,7 @@ impl Watches {
     }
 
     /// Returns the alarm channel and a message for it, if one is due.
-    pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, Frame)> {
+    pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, text::Report)> {
         let now = cx.now.mono;
         self.armed.take_if(|at| *at <= now);
         let mut message = None;
@@ -237,7 +237,7 @@ impl Watches {
         Some((self.expectations.as_ref()?.alarm_channel.clone(), message?))
     }
 
-    fn examine(&mut self, cx: &mut Context, name: &Name) -> Option<Frame> {
+    fn examine(&mut self, cx: &mut Context, name: &Name) -> Option<text::Report> {
         let it = &self.by_name[name];
         let (silent_since, frame) = match it.state {
             State::Back(since) => (None, text::recovery(name, since)),

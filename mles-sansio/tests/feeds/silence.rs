@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use mles_sansio::alert::Alert;
+use mles_sansio::alert::{Alert, Priority};
+use mles_sansio::internal::sequence::{State, Version};
 use mles_sansio::silence::{self, Expectations};
 
 use super::harness::{MINUTE, Server, config, pattern};
@@ -54,11 +55,25 @@ fn a_silent_channel_raises_one_alarm_and_one_recovery() {
     assert_eq!(wait(&mut server, 600 * MINUTE), NOTHING);
     server.post("house.pump=on house.pump=off");
     server.wait(MINUTE);
-    let expected = [
-        "**house.pump is silent**\nNo message since 2023-11-14 22:32 UTC; one is expected every 20m. (priority high)",
-        "**house.pump is back**\nIt had been silent since 2023-11-14 22:32 UTC.",
-    ];
-    assert_eq!(alarms(&server), expected);
+    let texts = alarms(&server);
+    let [alarm, recovery] = [0, 1].map(|at| Alert::parse(&texts[at]));
+    assert_eq!((texts.len(), alarm.priority), (2, Priority::High));
+    assert_eq!(
+        alarm.text,
+        "No message since 2023-11-14 22:32 UTC; one is expected every 20m."
+    );
+    assert_eq!(recovery.title, Some("house.pump is back"));
+    assert_eq!(
+        recovery.text,
+        "It had been silent since 2023-11-14 22:32 UTC."
+    );
+    let [alarm, recovery] = [alarm, recovery].map(|it| Version::of(&it).unwrap());
+    let first = server
+        .records
+        .iter()
+        .find(|(_, it)| text_of(&it.frame) == texts[0]);
+    assert_eq!((&recovery.id, recovery.state), (&alarm.id, State::Resolved));
+    assert_eq!(recovery.first, Some(first.unwrap().1.id()));
     assert_eq!(wait(&mut server, 20 * MINUTE), ["house.pump is silent"]);
 }
 

@@ -92,7 +92,7 @@ fn a_failed_backup_becomes_an_alert_without_a_path(binary: &Binary) {
     let alert: Value = alert.stdout[0].parse().unwrap();
     let text = alert["payload"].as_str().unwrap();
     assert!(
-        text.starts_with("**The daily backup needs attention**"),
+        text.starts_with("**The daily backup has failed**"),
         "{text}"
     );
     assert!(

@@ -1,11 +1,12 @@
 //! The thread that orders and renews.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::sync::mpsc::Receiver;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use crate::tls::Identity;
+use mles_common::io::thread::lock;
 
 use crate::acme::account;
 use crate::acme::certificate::{date, unix};
@@ -26,10 +27,22 @@ pub struct Acme {
     store: Store,
     names: Vec<Name>,
     challenges: Arc<Challenges>,
+    orders: OrderStates,
     port_80: bool,
     /// Whether the clock was wrong at the last look.
     wrong_clock: bool,
 }
+
+/// How the orders for one name have gone.
+#[derive(Debug)]
+pub(crate) struct OrderState {
+    pub(crate) name: String,
+    pub(crate) has_certificate: bool,
+    /// If the last order has failed, this completes "the certificate is".
+    pub(crate) failure: Option<String>,
+}
+
+pub(crate) type OrderStates = Arc<Mutex<Vec<OrderState>>>;
 
 /// Gets all certificates after each change.
 type Publish<'p> = dyn FnMut(Vec<Identity>) + 'p;
@@ -69,6 +82,7 @@ impl Acme {
             store,
             names,
             challenges: Arc::default(),
+            orders: Arc::default(),
             port_80: true,
             wrong_clock: false,
         })
@@ -98,6 +112,17 @@ impl Acme {
         self.challenges.clone()
     }
 
+    /// The state of each name, which [`Acme::run`] keeps current.
+    pub(crate) fn states(&self) -> OrderStates {
+        let states = self.names.iter().map(|name| OrderState {
+            name: name.name.to_string(),
+            has_certificate: name.identity.is_some(),
+            failure: name.record.failure.as_ref().and_then(|_| name.summary()),
+        });
+        *lock(&self.orders) = states.collect();
+        self.orders.clone()
+    }
+
     /// Orders and renews until the sender of `ask` is dropped. This blocks, so it needs a thread of its own. `publish`
     /// gets all certificates after each change. A message in `ask` repeats failed orders as soon as the authority's
     /// limits allow.
@@ -117,6 +142,7 @@ impl Acme {
         self.log();
         loop {
             let next = self.work(clock, &mut publish);
+            self.states();
             // The clock may jump.
             let pause = next.saturating_sub(unix(clock.now())).clamp(1, MINUTE);
             match clock.wait(Duration::from_secs(pause)) {

@@ -15,6 +15,7 @@ use mles_common::io::thread::{SERVICE, lock, spawn};
 use super::stall::{STALLED, Watch};
 use crate::base::periodic;
 use crate::base::periodic::Trigger;
+use crate::base::problem::Code;
 use crate::base::terminal::one_line;
 use crate::config::inventory::Inventory;
 use crate::replicas::Replication;
@@ -30,6 +31,9 @@ const FIRST_PAUSE: Duration = Duration::from_secs(2);
 /// The date can jump, and a machine can sleep, so the thread looks at the clock this often.
 const PAUSE: Duration = Duration::from_secs(60);
 
+/// While a backup fails or is missing, the server looks this often whether its disk is back.
+const RETRY: Duration = Duration::from_secs(5 * 60);
+
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long the status waits for the disk of the backups.
@@ -42,10 +46,10 @@ const GRACE_SECONDS: i64 = 6 * 3600;
 pub(crate) struct Backups {
     inventory: Inventory,
     started: Instant,
-    /// When and why the last attempt has failed.
+    /// Why the last attempt has failed, and when to try again.
     failure: Mutex<Option<(Instant, String)>>,
-    /// The folders in the record that the last look has not found.
-    missing: Mutex<Vec<PathBuf>>,
+    /// The folders in the record that the last look has not found. `None` before the first look.
+    missing: Mutex<Option<Vec<PathBuf>>>,
     /// It is held during a look, so that a dead disk blocks only one thread.
     looking: Mutex<()>,
 }
@@ -59,7 +63,9 @@ pub(crate) struct Report {
     /// The directory of the daily backups.
     pub(crate) daily: Option<PathBuf>,
     /// The code and the text of a warning.
-    pub(crate) problem: Option<(&'static str, String)>,
+    pub(crate) problem: Option<(Code, String)>,
+    /// Whether a daily backup is due, or the server has not seen the last one yet.
+    pub(crate) is_pending: bool,
 }
 
 impl Backups {
@@ -83,27 +89,41 @@ impl Backups {
         };
         let mut next_look = Instant::now();
         let work = move |is_asked| {
-            if is_asked || next_look <= Instant::now() {
-                next_look = Instant::now() + HOUR;
+            // Otherwise the disk may sleep until the next backup.
+            let is_in_doubt = lock(&self.missing).as_ref().is_none_or(|it| !it.is_empty());
+            if is_asked || is_in_doubt && next_look <= Instant::now() {
+                next_look = Instant::now() + RETRY;
                 self.look();
             }
             if self.is_due(&directory, is_asked) {
-                warn_of_replica(&replication);
-                let failure = self.run(&directory).err();
-                *lock(&self.failure) = failure.clone().map(|why| (Instant::now(), why));
-                match failure {
-                    Some(why) => tracing::warn!("--backup: the daily backup has failed: {why}"),
-                    None => tracing::info!("saved the daily backup in '{}'", directory.display()),
-                }
+                self.attempt(&directory, &replication);
             }
             PAUSE
         };
         periodic::start("backup", FIRST_PAUSE, work).map(Some)
     }
 
+    fn attempt(&self, directory: &Path, replication: &Replication) {
+        let (before, started) = (lock(&self.failure).clone(), Instant::now());
+        if before.is_none() {
+            warn_of_replica(replication);
+        }
+        let failure = self.run(directory).err();
+        // An attempt that fails late must not keep the disks busy.
+        let pause = (12 * started.elapsed()).clamp(RETRY, HOUR);
+        *lock(&self.failure) = failure.clone().map(|why| (Instant::now() + pause, why));
+        match failure {
+            Some(why) if before.is_some_and(|(_, before)| before == why) => {
+                tracing::debug!("--backup: {why}")
+            }
+            Some(why) => tracing::warn!("--backup: the daily backup has failed: {why}"),
+            None => tracing::info!("saved the daily backup in '{}'", directory.display()),
+        }
+    }
+
     fn is_due(&self, directory: &Path, is_asked: bool) -> bool {
-        let failed_at = lock(&self.failure).as_ref().map(|(time, _)| *time);
-        let may_retry = is_asked || failed_at.is_none_or(|time| time.elapsed() >= HOUR);
+        let retry_at = lock(&self.failure).as_ref().map(|(time, _)| *time);
+        let may_retry = is_asked || retry_at.is_none_or(|time| time <= Instant::now());
         let record = Record::read(&self.inventory);
         let is_old = |last| match age(last) {
             // After a start, the clock may be in the past until the network has set it.
@@ -172,7 +192,7 @@ impl Backups {
                     .is_err_and(|error| error.kind() != io::ErrorKind::PermissionDenied)
             };
             let missing = folders.filter(is_missing).collect();
-            *lock(&backups.missing) = missing;
+            *lock(&backups.missing) = Some(missing);
             drop(running);
         };
         if spawn("backup-look", SERVICE, look).is_ok() {
@@ -187,8 +207,16 @@ impl Backups {
             self.problem(record.daily_in(directory))
                 .or_else(|| self.loss(&record, directory))
         });
+        let is_due = |directory: &PathBuf| {
+            record
+                .daily_in(directory)
+                .is_none_or(|it| age(it) >= DAY_SECONDS)
+        };
         Report {
             problem,
+            is_pending: daily
+                .as_ref()
+                .is_some_and(|it| is_due(it) || lock(&self.missing).is_none()),
             is_missing: record
                 .last_good
                 .as_ref()
@@ -199,11 +227,14 @@ impl Backups {
     }
 
     fn is_missing(&self, backup: &Made) -> bool {
-        lock(&self.missing).contains(&backup.folder)
+        lock(&self.missing)
+            .iter()
+            .flatten()
+            .any(|it| *it == backup.folder)
     }
 
     /// A manual backup elsewhere causes no warning, because its disk is often unplugged on purpose.
-    fn loss(&self, record: &Record, directory: &Path) -> Option<(&'static str, String)> {
+    fn loss(&self, record: &Record, directory: &Path) -> Option<(Code, String)> {
         let mut recorded = [&record.last_good, &record.last_daily]
             .into_iter()
             .flatten();
@@ -213,19 +244,19 @@ impl Backups {
             let text = format!(
                 "The backups in '{shown}' vanish with a restart. Set backup to a directory on a disk."
             );
-            return Some(("backup_temporary", text));
+            return Some((Code::BackupTemporary, text));
         }
         let text = format!(
             "The last backup is no longer in '{shown}'. Mount its disk, or run 'mles backup {shown}'."
         );
-        self.is_missing(last).then_some(("backup_missing", text))
+        self.is_missing(last).then_some((Code::BackupMissing, text))
     }
 
-    fn problem(&self, last: Option<&Made>) -> Option<(&'static str, String)> {
+    fn problem(&self, last: Option<&Made>) -> Option<(Code, String)> {
         let failure = lock(&self.failure).as_ref().map(|(_, why)| why.clone());
         if let Some(why) = failure.or_else(|| last?.incompleteness()) {
             return Some((
-                "backup_failed",
+                Code::BackupFailed,
                 format!("The daily backup has failed: {why}."),
             ));
         }
@@ -235,7 +266,7 @@ impl Backups {
         (delay > GRACE_SECONDS).then(|| {
             let hours = delay / 3600;
             (
-                "backup_overdue",
+                Code::BackupOverdue,
                 format!("The daily backup is {hours} h overdue. Check that its disk responds."),
             )
         })
@@ -281,7 +312,7 @@ mod tests {
         };
         assert_eq!(
             [0, 29, 31].map(code_after),
-            [None, None, Some("backup_overdue")]
+            [None, None, Some(Code::BackupOverdue)]
         );
         assert_eq!(backups.problem(None), None);
     }

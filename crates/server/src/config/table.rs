@@ -229,7 +229,7 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
     "Backups and replicas" {
         /// Directory for a daily backup. The server keeps its last 7 daily backups and 4 weekly ones, or fewer if the
         /// disk is full. It never removes the last good backup, or anything that it has not made. It retries a failed
-        /// backup every hour, and on SIGHUP.
+        /// backup every 5 to 60 minutes, and on SIGHUP.
         "backup": Directory, example: &["/var/backups/mles"];
 
         /// Copy all kept channels from the peer. This includes the channels that no client uses on this server.

@@ -1,5 +1,6 @@
 //! Names the cause and the remedy of each problem of the history file.
 
+use crate::base::problem::Code;
 use crate::history::base::health::{FREE_MIN, Figures, Report, WriteError};
 use crate::history::base::location::folder_of;
 use crate::history::queue::Queue;
@@ -7,53 +8,36 @@ use crate::history::queue::Queue;
 /// With less free space, a failed write is blamed on the full disk. In bytes.
 const FULL_DISK: u64 = 16 << 20;
 
-#[derive(Debug)]
-pub(crate) struct Problem {
-    pub(crate) code: &'static str,
-    pub(crate) is_error: bool,
-    pub(crate) text: String,
-}
-
 impl Report {
     /// Without a `queue`, the server does not use the file.
-    pub(crate) fn problems(&self, queue: Option<&Queue>) -> Vec<Problem> {
+    pub(crate) fn problems(&self, queue: Option<&Queue>) -> Vec<(Code, String)> {
         let has_failed = queue.is_none_or(Queue::has_failed);
         let is_overloaded = !has_failed && queue.is_some_and(Queue::is_overflowing);
         let archive = self.health.archive.as_ref();
-        let errors = [
-            ("history_file_damaged", self.damage()),
+        let found = [
+            (Code::HistoryFileDamaged, self.damage()),
             (
-                "history_file_failed",
+                Code::HistoryFileFailed,
                 has_failed.then(|| self.write_failure()),
             ),
-            ("archive_overloaded", is_overloaded.then(overloaded)),
-            ("history_file_unreadable", self.read_failure()),
-        ];
-        let warnings = [
-            ("history_file_salvaged", self.salvage()),
-            ("history_file_emptied", self.emptied()),
-            ("archive_full", archive.and_then(full)),
-            ("archive_high", archive.and_then(nearly_full)),
-            ("archive_disk_low", archive.and_then(|_| self.low_space())),
+            (Code::ArchiveOverloaded, is_overloaded.then(overloaded)),
+            (Code::HistoryFileUnreadable, self.read_failure()),
+            (Code::HistoryFileSalvaged, self.salvage()),
+            (Code::HistoryFileEmptied, self.emptied()),
+            (Code::ArchiveFull, archive.and_then(full)),
+            (Code::ArchiveHigh, archive.and_then(nearly_full)),
+            (Code::ArchiveDiskLow, archive.and_then(|_| self.low_space())),
             (
-                "archive_payloads_missing",
+                Code::ArchivePayloadsMissing,
                 archive.and_then(|archive| self.missing_payloads(archive)),
             ),
-            ("archive_not_kept", archive.and_then(unkept)),
+            (Code::ArchiveNotKept, archive.and_then(unkept)),
         ];
-        let problem = |is_error| {
-            move |(code, text): (_, Option<_>)| {
-                Some(Problem {
-                    code,
-                    is_error,
-                    text: text?,
-                })
-            }
-        };
-        let errors = errors.into_iter().filter_map(problem(true));
-        errors
-            .chain(warnings.into_iter().filter_map(problem(false)))
-            .collect()
+        Vec::from_iter(
+            found
+                .into_iter()
+                .filter_map(|(code, text)| Some((code, text?))),
+        )
     }
 
     fn damage(&self) -> Option<String> {

@@ -1,6 +1,17 @@
 //! The state of push notifications.
 
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use mles_common::io::thread::lock;
+
+/// After this many failures in a row, a service counts as refusing everything.
+const FAILURES_MAX: u32 = 3;
+
+/// A service that nobody has used for this long is forgotten.
+const UNUSED: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// Set by the threads that send notifications and store subscriptions.
 #[derive(Debug, Default)]
@@ -19,4 +30,48 @@ pub(crate) struct PushCounters {
     pub(crate) retried: AtomicU64,
     /// Notifications that a service has refused, or whose last attempt has failed.
     pub failed: AtomicU64,
+    /// For each service whose last attempt has failed: the failures in a row, and the time of the last one.
+    pub(crate) failing: Mutex<BTreeMap<String, (u32, Instant)>>,
+}
+
+impl PushCounters {
+    /// The services that accept nothing.
+    pub(crate) fn refusing(&self) -> Vec<String> {
+        let is_used = self.subscriptions.load(Relaxed) > 0;
+        let mut failing = lock(&self.failing);
+        failing.retain(|_, (_, last)| is_used && last.elapsed() < UNUSED);
+        let refusing = failing
+            .iter()
+            .filter(|(_, (count, _))| *count >= FAILURES_MAX);
+        refusing.map(|(service, _)| service.clone()).collect()
+    }
+
+    /// Whether this run has yet to show that the services accept notifications.
+    pub(crate) fn is_pending(&self) -> bool {
+        self.subscriptions.load(Relaxed) > 0
+            && (self.sent.load(Relaxed) == 0 || !lock(&self.failing).is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_service_is_good_only_after_it_has_accepted_a_notification() {
+        let counters = PushCounters::default();
+        assert!(!counters.is_pending());
+        counters.subscriptions.store(1, Relaxed);
+        for (failures, refusing) in [(2, 0), (3, 1)] {
+            lock(&counters.failing).insert("https://a".to_owned(), (failures, Instant::now()));
+            assert_eq!(
+                (counters.refusing().len(), counters.is_pending()),
+                (refusing, true)
+            );
+        }
+        lock(&counters.failing).clear();
+        assert!(counters.is_pending());
+        counters.sent.store(1, Relaxed);
+        assert!(!counters.is_pending());
+    }
 }

@@ -120,6 +120,12 @@ impl Sender {
         counter.fetch_add(1, Ordering::Relaxed);
         let (origin, reason) = (origin(&endpoint), reply.reason);
         tracing::debug!("push service {origin}: {reason}");
+        let mut failing = mles_common::io::thread::lock(&self.counters.failing);
+        let (failures, _) = failing.remove(origin).unwrap_or((0, started));
+        if is_failure && failing.len() < SERVICES_MAX {
+            failing.insert(origin.to_owned(), (failures.saturating_add(1), started));
+        }
+        drop(failing);
         if is_failure && !service.logged.contains(&reply.status) && log.allows(Instant::now()) {
             service.logged.insert(reply.status);
             tracing::warn!("push service {origin}: {reason}; {consequence}");

@@ -17,6 +17,7 @@
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 
+use crate::base::problem::Code;
 use crate::replicas::status::SettingsCopyStatus;
 
 mod callers;
@@ -64,30 +65,29 @@ impl State {
     }
 
     /// The code and the text of a warning, which suits both servers.
-    pub(crate) fn problem(&self, name: &str) -> Option<(&'static str, String)> {
-        const BEHIND: &str = "settings_copy_behind";
+    pub(crate) fn problem(&self, name: &str) -> Option<(Code, String)> {
         Some(match self {
             Self::Current | Self::PushPending => return None,
             Self::Missing => (
-                BEHIND,
+                Code::SettingsCopyBehind,
                 format!(
                     "The replica {name} has no copy of the settings and keys yet. Set it up and start it, or run \
                      'mles replica remove {name}'."
                 ),
             ),
             Self::Outdated => (
-                BEHIND,
+                Code::SettingsCopyBehind,
                 format!(
                     "The replica {name} may lack the latest changes of the settings and keys, so a restore could \
                      revive a revoked key. A running replica needs a few seconds."
                 ),
             ),
             Self::Failed(why) => (
-                BEHIND,
+                Code::SettingsCopyBehind,
                 format!("The replica {name} can't copy the settings and keys: {why}."),
             ),
             Self::Conflict => (
-                "settings_copy_conflict",
+                Code::SettingsCopyConflict,
                 format!(
                     "The main server has lost its data or was restored from an older backup, so the replica {name} keeps its \
                      previous copy of the settings and keys, and misses new revocations. If the main server's keys are right, \

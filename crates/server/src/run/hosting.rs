@@ -23,6 +23,7 @@ use crate::web::spawn;
 pub(crate) struct Hosting {
     /// For the connections of clients.
     pub tls: Arc<ServerConfig>,
+    pub(crate) orders: acme::OrderStates,
     /// Repeats failed orders of certificates. The thread that orders them ends with it.
     pub reload: Option<Sender<()>>,
 }
@@ -38,6 +39,7 @@ impl Hosting {
         let mut tls = tls::with_resumption(&tls::server_config(resolver))?;
         let acme = config.acme.as_ref().map(open).transpose()?;
         let challenges = acme.as_ref().map(Acme::challenges).unwrap_or_default();
+        let orders = acme.as_ref().map(Acme::states).unwrap_or_default();
         let domains = config.acme.iter().flat_map(|acme| acme.domains.clone());
         let domains: Vec<_> = domains.collect();
         let mut reload = None;
@@ -66,7 +68,11 @@ impl Hosting {
             let bound = bound.map_err(|line| line.replace("--port", "--redirect-port"))?;
             redirect.start(bound.listeners, admission, config.ntfy)?;
         }
-        Ok(Self { tls, reload })
+        Ok(Self {
+            tls,
+            orders,
+            reload,
+        })
     }
 }
 

@@ -149,8 +149,8 @@ impl Services {
             .problems(Some(&self.queue));
         problems
             .iter()
-            .filter(|problem| problem.is_error)
-            .map(|problem| problem.code)
+            .filter(|(code, _)| code.is_error())
+            .map(|(code, _)| code.name())
             .collect()
     }
 

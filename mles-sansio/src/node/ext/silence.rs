@@ -19,7 +19,9 @@ impl Node {
         if self.cx.shutting_down {
             return;
         }
-        if let Some((channel, frame)) = self.silence.take_due(&mut self.cx) {
+        if let Some((channel, report)) = self.silence.take_due(&mut self.cx) {
+            let earlier = alloc::vec::Vec::from_iter(self.history(&channel));
+            let frame = report.frame(&channel, earlier.into_iter().rev());
             self.announce(&channel, frame);
         }
         self.follow_watches();

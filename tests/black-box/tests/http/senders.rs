@@ -13,6 +13,7 @@ black_box::shared! {
     each_field_is_applied_on_each_route_or_causes_a_warning,
     a_caller_without_a_key_cannot_send_a_large_body,
     a_preset_resolves_its_alert_on_both_routes,
+    a_script_resolves_its_alert,
     an_update_finds_its_alert_in_the_archive_after_a_restart,
     a_key_changes_only_its_own_alerts,
     a_subscriber_can_tell_senders_apart_without_the_earlier_alert,
@@ -237,6 +238,17 @@ fn a_caller_without_a_key_cannot_send_a_large_body(binary: &Binary) {
     assert_eq!(
         send(&server, "POST /", &large.to_string()).text.len(),
         30_000
+    );
+}
+
+/// Q3.16
+fn a_script_resolves_its_alert(binary: &Binary) {
+    let server = Server::start(binary, "");
+    let line = "POST /mles/c/webhook?sequence-id=disk&priority=high";
+    let Sent { id, .. } = send(&server, line, "full");
+    assert_eq!(
+        send(&server, &format!("{line}&status=resolved"), "free").text,
+        format!("free (tags sid~disk,sid~:resolved,sid~:calmed) (corrects {id})")
     );
 }
 

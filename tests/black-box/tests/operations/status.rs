@@ -3,7 +3,7 @@
 use std::fs;
 use std::sync::Arc;
 
-use black_box::{Binary, Certificate, Launch, Signal, TempDir, unused_port, wait_until};
+use black_box::{Binary, Certificate, Launch, Signal, TempDir, Tool, unused_port, wait_until};
 use serde_json::{Value, json};
 
 use super::{ANNA, Operated};
@@ -14,6 +14,8 @@ black_box::shared!(
     reports_an_unreadable_certificate_until_it_is_back,
     reports_a_temporary_certificate,
     names_too_many_feeds_as_the_cause,
+    reports_the_third_crash_and_no_clean_stop,
+    reports_a_failed_order_of_a_certificate,
 );
 black_box::once!(
     #[ignore = "needs user namespaces"]
@@ -122,6 +124,45 @@ fn reports_a_temporary_certificate(binary: &Binary) {
     let launch = Launch::new(binary).home(&home);
     let it = Operated::launch(binary, TempDir::new(), launch, ("", ""));
     assert_eq!(it.problems(), ["certificate_file_failed"]);
+}
+
+/// The output of `mles status --json` for the only server in a home directory.
+fn status_in(binary: &Binary, home: &TempDir) -> String {
+    let variables = [("XDG_DATA_HOME", home.path().to_str().unwrap())];
+    Tool::start(binary, &["status", "--json"], &variables)
+        .wait()
+        .stdout
+        .concat()
+}
+
+fn reports_the_third_crash_and_no_clean_stop(binary: &Binary) {
+    let home = Arc::new(TempDir::new());
+    let start = || Launch::new(binary).home(&home).line("--keep 1y").start();
+    for signal in [
+        Signal::KILL,
+        Signal::TERM,
+        Signal::KILL,
+        Signal::TERM,
+        Signal::KILL,
+    ] {
+        let mut server = start();
+        assert!(!status_in(binary, &home).contains("unclean_stops"));
+        server.signal(signal);
+        server.wait();
+    }
+    let _server = start();
+    assert!(status_in(binary, &home).contains("unclean_stops"));
+}
+
+fn reports_a_failed_order_of_a_certificate(binary: &Binary) {
+    let (home, port) = (Arc::new(TempDir::new()), unused_port());
+    let line = format!(
+        "--listen 127.0.0.1 --domains chat.example --acme-directory https://127.0.0.1:{port}/d"
+    );
+    let _server = Launch::new(binary).home(&home).line(&line).start();
+    let is_reported = |status: &String| status.contains("certificate_missing");
+    wait_until("the order", || status_in(binary, &home), is_reported);
+    assert!(status_in(binary, &home).contains("for chat.example is missing"));
 }
 
 /// Z1.5

@@ -12,7 +12,7 @@ use mles_sansio::Source;
 use mles_sansio::control::{Filter, SlowedSender};
 use mles_sansio::history::RepairStatus;
 
-use super::alerts;
+use super::alerts::tracker::{Finding, Findings};
 use super::lists::address;
 use super::operator::Operator;
 use super::protocol::ClientFilter;
@@ -21,6 +21,7 @@ use super::status::{
     PeerStatus, Problem, PushStatus, Status,
 };
 use crate::base::node_handle::NodeHandle;
+use crate::base::problem::{Code, Subject};
 use crate::base::refusals::Cause;
 use crate::history::base::location::{directory_of, folder_of};
 use crate::keys::{Usage, rate};
@@ -46,23 +47,20 @@ const BLOCKS_SHOWN: usize = 100;
 const SENDERS_SHOWN: usize = 10;
 
 impl Status {
-    fn warn(&mut self, code: &str, text: impl Into<String>) {
-        self.add("warning", code, text.into());
-    }
-
-    fn fail(&mut self, code: &str, text: impl Into<String>) {
-        self.add("error", code, text.into());
-    }
-
-    fn add(&mut self, severity: &str, code: &str, text: String) {
+    fn add(&mut self, code: Code, text: impl Into<String>) {
+        let severity = if code.is_error() { "error" } else { "warning" };
         if self.state != "error" {
             severity.clone_into(&mut self.state);
         }
         self.problems.push(Problem {
-            code: code.to_owned(),
+            code: code.name().to_owned(),
             severity: severity.to_owned(),
-            text,
+            text: text.into(),
         });
+    }
+
+    fn has(&self, code: Code) -> bool {
+        self.problems.iter().any(|it| it.code == code.name())
     }
 }
 
@@ -71,6 +69,21 @@ impl Operator {
         if let Some(backups) = &self.meter.sources.backups {
             backups.look();
         }
+        let (mut status, findings) = self.diagnose();
+        for code in self.alerts.open_causes() {
+            if findings[&code.subject()] == Finding::Unknown {
+                let text = format!(
+                    "{}. The server can't tell yet whether that has ended.",
+                    code.title()
+                );
+                status.add(code, text);
+            }
+        }
+        status
+    }
+
+    /// The status, and what it shows of each subject. This leaves the disk of the backups alone.
+    pub(super) fn diagnose(&self) -> (Status, Findings) {
         let metrics = self.metrics_with_archive();
         let mut status = Status {
             state: "ok".to_owned(),
@@ -82,7 +95,7 @@ impl Operator {
             channels: metrics.node.stats.channels,
             send_rate: rate::write(&self.settings.send_rate),
             problem_channel: self.settings.problem_channel.as_deref().map(str::to_owned),
-            server_tag: Some(alerts::server_tag(&self.settings)),
+            server_tag: Some(self.alerts.tag.clone()),
             is_invited_replica: self.settings.invitation.is_some(),
             ..Status::default()
         };
@@ -98,7 +111,52 @@ impl Operator {
             check_keys(&mut status, keys);
         }
         self.check_changes(&mut status);
-        status
+        if let Some(count) = self.alerts.repeated_crashes() {
+            let text = format!(
+                "The server has stopped {count} times in 24 hours without a shutdown. Look for the cause in the \
+                 system's log, such as a lack of memory or power."
+            );
+            status.add(Code::UncleanStops, text);
+        }
+
+        let finding = |subject| {
+            let worst = Code::all().rfind(|code| code.subject() == subject && status.has(*code));
+            match worst {
+                Some(code) => Finding::Bad(code),
+                None if self.is_known(subject, &status, &metrics) => Finding::Good,
+                None => Finding::Unknown,
+            }
+        };
+        let findings = Subject::all()
+            .map(|subject| (subject, finding(subject)))
+            .collect();
+        (status, findings)
+    }
+
+    /// Whether the absence of a problem shows that this subject is good.
+    fn is_known(&self, subject: Subject, status: &Status, metrics: &Snapshot) -> bool {
+        let archive = &self.settings.archive;
+        let is_measured = status.archive.is_some()
+            || archive.retentions.keeps_nothing()
+            || archive.server.is_some();
+        let unknown = [
+            (Subject::Archive, !is_measured),
+            (Subject::Disk, !is_measured),
+            (
+                Subject::Backup,
+                metrics.backups.as_ref().is_some_and(|it| it.is_pending),
+            ),
+            (
+                Subject::Certificates,
+                lock(&self.orders).iter().any(|it| !it.has_certificate),
+            ),
+            (
+                Subject::Push,
+                metrics.push.as_ref().is_some_and(|it| it.is_pending()),
+            ),
+        ];
+        // Most figures come from the node.
+        !status.has(Code::NotResponding) && !unknown.contains(&(subject, true))
     }
 
     /// Just after the start, the writer has not measured the archive yet.
@@ -131,17 +189,17 @@ impl Operator {
             )
         });
         match found {
-            Err(why) => status.fail(
-                "not_responding",
+            Err(why) => status.add(
+                Code::NotResponding,
                 format!("No messages are delivered: {why}."),
             ),
             Ok((blocks, slowed, clock_lag)) => {
                 if let Some(lag) = clock_lag {
-                    status.warn("clock_behind", describe_lag(lag));
+                    status.add(Code::ClockBehind, describe_lag(lag));
                 }
                 status.blocks = blocks;
                 for sender in &slowed {
-                    status.warn("sender_slowed", describe_slowed(sender));
+                    status.add(Code::SenderSlowed, describe_slowed(sender));
                 }
             }
         }
@@ -154,32 +212,32 @@ impl Operator {
         status.memory_limit_bytes = crate::settings::memory::group_limit();
         if is_nearly_full(status.sessions, status.max_sessions) {
             let text = "More than 90 % of the sessions are in use. Raise --max-sessions, or the limit on open files.";
-            status.warn("sessions_high", text);
+            status.add(Code::SessionsHigh, text);
         }
         let memory = status.memory_bytes.zip(status.memory_limit_bytes);
         if memory.is_some_and(|(used, limit)| is_nearly_full(used, limit)) {
             let text = "The server uses more than 90 % of its memory limit. Raise the limit, or lower --history-bytes.";
-            status.warn("memory_high", text);
+            status.add(Code::MemoryHigh, text);
         }
         // Without the setting, the warning is only an estimate for overload.
         if self.settings.memory.is_some()
             && let Some(limit) = status.memory_limit_bytes
             && let Some(warning) = crate::settings::memory::warning(&self.settings, limit)
         {
-            status.warn(
-                "memory_above_limit",
+            status.add(
+                Code::MemoryAboveLimit,
                 format!("--memory is too high; {warning}."),
             );
         }
         if self.incoming.longest_wait() > LONG_WAIT {
             let text = "A large message has waited for memory for over 10 s. If that happens often, raise --memory.";
-            status.warn("uploads_waiting", text);
+            status.add(Code::UploadsWaiting, text);
         }
         let refusal = self.admission.last_refusal();
         if let Some((at, why)) = refusal.filter(|(at, _)| at.elapsed() < RECENT) {
             let seconds = at.elapsed().as_secs();
             let text = format!("A limit refused a connection {seconds} s ago: {why}.");
-            status.warn("connections_refused", text);
+            status.add(Code::ConnectionsRefused, text);
         }
         for cause in Cause::ALL {
             if let Some(at) = cause.tally().last.filter(|at| at.elapsed() < RECENT) {
@@ -188,7 +246,7 @@ impl Operator {
                     "A request was refused {seconds} s ago: {}.",
                     cause.description()
                 );
-                status.warn("connections_refused", text);
+                status.add(Code::ConnectionsRefused, text);
             }
         }
     }
@@ -219,15 +277,12 @@ impl Operator {
             missing_payloads: archive.missing_payloads,
         });
         let has_failed = queue.is_none_or(|queue| queue.has_failed());
-        for problem in report.problems(queue.map(|queue| &**queue)) {
-            match problem.is_error {
-                true => status.fail(problem.code, problem.text),
-                false => status.warn(problem.code, problem.text),
-            }
+        for (code, text) in report.problems(queue.map(|queue| &**queue)) {
+            status.add(code, text);
         }
         if !has_failed && queue.and_then(|it| it.paused_for()) > Some(SLOWED_LONG) {
             let text = "The disk has slowed senders for over a minute. Run 'mles who' to find the busiest.";
-            status.warn("disk_slow", text);
+            status.add(Code::DiskSlow, text);
         }
         status.history.disk_free_bytes = report.free_bytes;
         status.history.files_disk_free_bytes = report.files_free_bytes;
@@ -248,22 +303,18 @@ impl Operator {
                     false => "Most of that is not the archive, so remove other files.",
                 };
                 let text = format!("The disk of {contents} is more than 90 % full. {remedy}");
-                status.warn("disk_high", text);
+                status.add(Code::DiskHigh, text);
             }
         }
     }
 
     fn check_replicas(&self, status: &mut Status) {
-        let is_stuck = status
-            .problems
-            .iter()
-            .any(|problem| problem.code == "not_responding");
-        if !is_stuck
+        if !status.has(Code::NotResponding)
             && let Some(monitor) = &self.meter.sources.replication.monitor
             && let Err(why) = monitor.refresh()
         {
-            status.fail(
-                "not_responding",
+            status.add(
+                Code::NotResponding,
                 format!("The state of the replicas is unknown: {why}."),
             );
         }
@@ -275,28 +326,40 @@ impl Operator {
             archive.copies = report.copies();
         }
         for (code, text) in report.warnings() {
-            status.warn(code, text);
+            status.add(code, text);
         }
     }
 
     fn check_certificates(&self, status: &mut Status) {
         if let Some(warning) = former_address_warning(&self.settings) {
-            status.warn("address_changed", format!("Invitation {warning}"));
+            status.add(Code::AddressChanged, format!("Invitation {warning}"));
         }
         let certificates = &self.meter.sources.certificates;
         let file_errors = lock(&certificates.file_errors).clone();
         for error in file_errors {
-            status.warn(
-                "certificate_file_failed",
+            status.add(
+                Code::CertificateFileFailed,
                 format!("A certificate file is unusable: {error}."),
             );
+        }
+        for order in lock(&self.orders).iter() {
+            let code = match order.has_certificate {
+                true => Code::CertificateOrderFailed,
+                false => Code::CertificateMissing,
+            };
+            if let Some(failure) = &order.failure {
+                status.add(
+                    code,
+                    format!("The certificate for {} is {failure}.", order.name),
+                );
+            }
         }
         let now = SystemTime::now();
         for (name, end, warning) in certificates.expiries(now) {
             let text = warning.map(|it| format!("The certificate for {name} {it}."));
             match text {
-                Some(text) if end < now => status.fail("certificate_expired", text),
-                Some(text) => status.warn("certificate_expiring", text),
+                Some(text) if end < now => status.add(Code::CertificateExpired, text),
+                Some(text) => status.add(Code::CertificateExpiring, text),
                 None => {}
             }
             let end = end.duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -322,7 +385,7 @@ impl Operator {
         };
         if peering.dials() && links == 0 {
             let text = "No peer or shared database is connected. The server's log says why.";
-            status.warn("peer_unreachable", text);
+            status.add(Code::PeerUnreachable, text);
         }
         let repairs = &metrics.node.repairs;
         let has_original = repairs
@@ -331,7 +394,7 @@ impl Operator {
         if self.settings.archive.is_replica && links > 0 && !has_original {
             let text =
                 "This replica can't copy the archive of its peer. Set --keep on that server.";
-            status.warn("replica_unsupported", text);
+            status.add(Code::ReplicaUnsupported, text);
         }
         for repair in repairs.iter().filter(|repair| repair.is_incomplete) {
             let text = format!(
@@ -339,7 +402,7 @@ impl Operator {
                  will try again. Run 'mles status' on both servers, and fix any problem with a disk or a clock.",
                 address(repair.source)
             );
-            status.warn("repair_incomplete", text);
+            status.add(Code::RepairIncomplete, text);
         }
     }
 
@@ -349,10 +412,10 @@ impl Operator {
         };
         if restarter.has_program_changed() {
             let text = "The program has changed since the start. Run 'mles restart' to use it.";
-            status.warn("program_changed", text);
+            status.add(Code::ProgramChanged, text);
         }
         if let Some(change) = changes::describe() {
-            status.warn("settings_changed", format!("The {change}."));
+            status.add(Code::SettingsChanged, format!("The {change}."));
         }
     }
 }
@@ -381,7 +444,7 @@ fn check_backups(status: &mut Status, metrics: &Snapshot) {
         daily: backups.daily.as_deref().map(shown),
     });
     if let Some((code, text)) = &backups.problem {
-        status.warn(code, text);
+        status.add(*code, text);
     }
 }
 
@@ -393,9 +456,15 @@ fn check_push(status: &mut Status, metrics: &Snapshot) {
         subscriptions: push.subscriptions.load(Relaxed),
         failures: push.failed.load(Relaxed),
     });
+    for service in push.refusing() {
+        let text = format!(
+            "The push service {service} accepts no notifications. The server's log says why."
+        );
+        status.add(Code::PushRefused, text);
+    }
     if push.is_file_outdated.load(Relaxed) {
         let text = "The server can't write its push subscriptions, so a stop would lose new ones. Its log says why.";
-        status.fail("push_file_failed", text);
+        status.add(Code::PushFileFailed, text);
     }
 }
 
@@ -410,7 +479,7 @@ fn check_keys(status: &mut Status, keys: &Usage) {
     if keys.is_outdated {
         let text = "The key file has an error, so changes to it can only remove access. Run 'mles --check-config' with \
                     the server's settings to find it.";
-        status.fail("key_file_invalid", text);
+        status.add(Code::KeyFileInvalid, text);
     }
 }
 

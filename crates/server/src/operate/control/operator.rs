@@ -44,6 +44,8 @@ pub(crate) struct Operator {
     pub(crate) admission: Arc<Admission>,
     pub(crate) incoming: IncomingBudget,
     pub(crate) watchers: Watchers,
+    pub(crate) alerts: Arc<super::alerts::Alerts>,
+    pub(crate) orders: crate::acme::OrderStates,
     /// The settings in use.
     pub(crate) settings: Arc<Settings>,
     pub(crate) addresses: Vec<SocketAddr>,

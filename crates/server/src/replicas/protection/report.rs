@@ -5,6 +5,7 @@ use mles_sansio::Name;
 use mles_sansio::internal::protection::{Coverage, Lack, Profile};
 
 use super::partners::{Partner, Role};
+use crate::base::problem::Code;
 use crate::base::units::show_size;
 use crate::replicas::invited;
 use crate::replicas::status::{CopyStatus, CoverageStatus, LackStatus};
@@ -20,7 +21,7 @@ pub const INCOMPLETE: &str =
     "the replica can't confirm that it has all messages of the main server";
 
 /// The code and the text of a warning.
-type Warning = (&'static str, String);
+type Warning = (Code, String);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Report {
@@ -74,16 +75,16 @@ impl Report {
         let mut warnings = Vec::new();
         if let Some(why) = &self.record_error {
             let text = format!("The server can't remember its replicas: {why}.");
-            warnings.push(("replica_record_failed", text));
+            warnings.push((Code::ReplicaRecordFailed, text));
         }
         if let Some(why) = &self.list_error {
             let text = format!("No replica can copy the settings and keys: {why}.");
-            warnings.push(("settings_copy_behind", text));
+            warnings.push((Code::SettingsCopyBehind, text));
         }
         if self.is_replica && self.partners.is_empty() {
             let text =
                 "This replica is not connected to an archive, so new messages are not copied.";
-            warnings.push(("replica_away", text.to_owned()));
+            warnings.push((Code::ReplicaAway, text.to_owned()));
         }
         for partner in &self.partners {
             if !partner.is_linked {
@@ -117,7 +118,7 @@ impl Report {
             );
             return Vec::from_iter(
                 (partner.is_linked && *role == Role::Upstream)
-                    .then_some(("replica_unconfirmed", text)),
+                    .then_some((Code::ReplicaUnconfirmed, text)),
             );
         };
         let there = Direction {
@@ -168,13 +169,13 @@ impl Direction<'_> {
                 "{holder} can't copy all messages of {owner}. Run 'mles status' on both servers, and fix any problem \
                  with {problem}."
             );
-            return Some(("replica_failing", text));
+            return Some((Code::ReplicaFailing, text));
         }
         let Some(until) = coverage.until else {
             let text = format!(
                 "{holder} may lack messages of {owner}. Wait until it has compared all channels."
             );
-            return Some(("replica_unconfirmed", text));
+            return Some((Code::ReplicaUnconfirmed, text));
         };
         // A peer's clock that is ahead must not hide a backlog.
         let lag = now.abs_diff(until);
@@ -184,7 +185,7 @@ impl Direction<'_> {
                 "{holder} is {minutes} minutes behind {owner}. If that lasts, check the network, and both servers' \
                  disks and clocks."
             );
-            ("replica_behind", text)
+            (Code::ReplicaBehind, text)
         })
     }
 
@@ -210,7 +211,7 @@ impl Direction<'_> {
         if !coverage.examples.iter().all(is_payload) {
             text += " Give both servers the same --keep.";
         }
-        Some(("replica_lacking", text))
+        Some((Code::ReplicaLacking, text))
     }
 
     fn fullness(&self) -> Option<Warning> {
@@ -226,7 +227,7 @@ impl Direction<'_> {
         (holder_profile.is_full && keeps_less).then(|| {
             let limit = show_size(holder_profile.keep_bytes);
             let text = format!("{holder} has reached its --keep-bytes of {limit}, so it may lack messages and files of {owner}. Raise that limit.");
-            ("replica_full", text)
+            (Code::ReplicaFull, text)
         })
     }
 
@@ -234,7 +235,7 @@ impl Direction<'_> {
         let Self { holder, owner, .. } = self;
         (self.must_be_closed && !self.holder_profile.is_closed).then(|| {
             let text = format!("{holder} has no keys, unlike {owner}, and will not start again without them. Give the replica a key file.");
-            ("replica_open", text)
+            (Code::ReplicaOpen, text)
         })
     }
 }
@@ -258,7 +259,7 @@ fn away(role: Role, name: &str) -> Warning {
     if role == Role::Replica {
         text += &format!(" Start it and check its log, or run 'mles replica remove {name}'.");
     }
-    ("replica_away", text)
+    (Code::ReplicaAway, text)
 }
 
 fn describe_lack((channel, lack): &(Name, Lack)) -> String {

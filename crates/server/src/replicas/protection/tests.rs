@@ -29,7 +29,13 @@ fn report(partner: Partner) -> Report {
 }
 
 fn codes(partner: Partner) -> String {
-    Vec::from_iter(report(partner).warnings().iter().map(|(code, _)| *code)).join(" ")
+    Vec::from_iter(
+        report(partner)
+            .warnings()
+            .iter()
+            .map(|(code, _)| code.name()),
+    )
+    .join(" ")
 }
 
 fn codes_after(change: impl FnOnce(&mut State)) -> String {

@@ -41,6 +41,7 @@ impl Form for Webhook {
         let templates = Templates {
             of_field: &|field| fields::option(head, &[field.name()]),
             sequence: fields::sequence_id(head).map(fields::decode_text),
+            status: fields::option(head, &["status"]).map(fields::decode_text),
             preset,
         };
         templates.fill(head, draft)
@@ -51,6 +52,8 @@ impl Form for Webhook {
 pub(super) struct Templates<'a> {
     pub(super) of_field: &'a dyn Fn(Field) -> Option<Vec<u8>>,
     pub(super) sequence: Option<String>,
+    /// Resolves the alert if it selects `resolved`.
+    pub(super) status: Option<String>,
     pub(super) preset: Option<&'static Preset>,
 }
 
@@ -158,7 +161,10 @@ impl Templates<'_> {
     }
 
     fn set_version(&self, preset: Option<&Preset>, filler: &Filler<'_>, draft: &mut Draft<'_>) {
-        let state = preset.map_or(State::Open, |preset| preset.state(filler));
+        let state = match self.status.as_ref().filter(|_| self.sequence.is_some()) {
+            Some(status) if filler.value(status, "") == "resolved" => State::Resolved,
+            Some(_) | None => preset.map_or(State::Open, |preset| preset.state(filler)),
+        };
         if state == State::Resolved {
             draft.given.calm();
         }

@@ -1,191 +1,193 @@
-//! Decides when a problem raises, repeats or resolves its alert. Times are seconds since the server's start.
+//! Decides when the alert of a subject opens, changes and ends. All times are seconds in which the server has run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use mles_sansio::EntryId;
+use serde::{Deserialize, Serialize};
 
-pub(super) const MINUTE: i64 = 60;
-pub(super) const HOUR: i64 = 60 * MINUTE;
-const DAY: i64 = 24 * HOUR;
-const WEEK: i64 = 7 * DAY;
+use crate::base::problem::{Code, Subject};
 
-/// A problem has usually ended if it stays away for this long.
-const CALM: i64 = 30;
-/// The same after a restart, when the server has not noticed every problem yet.
-const CALM_AFTER_START: i64 = 10 * MINUTE;
+#[cfg(test)]
+mod tests;
 
-#[derive(Default)]
-pub(super) struct Tracker(BTreeMap<String, Topic>);
+pub(super) const DAY: u64 = 24 * 3600;
+const WEEK: u64 = 7 * DAY;
 
-#[derive(Default)]
-struct Topic {
-    is_present: bool,
-    /// When `is_present` last changed.
-    since: i64,
-    open: Option<OpenAlert>,
-    resolved_at: Option<i64>,
+/// An improvement has to last this long.
+const CALM: u64 = 30;
+
+/// The same after a restart, and for a problem that has returned within a day.
+const LONG_CALM: u64 = 10 * 60;
+
+/// Good time cancels bad time at this ratio, so a subject that is bad for over a fifth of the time gets an alert.
+const GOOD_PER_BAD: u64 = 4;
+
+/// What the server knows of a subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Finding {
+    Good,
+    /// With the worst of its problems.
+    Bad(Code),
+    Unknown,
 }
 
-struct OpenAlert {
-    first: EntryId,
-    sent_at: i64,
-    /// The time without the problem after which the alert is resolved.
-    calm: i64,
+pub(crate) type Findings = BTreeMap<Subject, Finding>;
+
+/// The place of an alert on the channel.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Card {
+    /// The sequence ID.
+    pub(super) id: String,
+    /// The message that all others correct.
+    pub(super) first: String,
 }
 
 /// A message to publish.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(super) struct Change {
-    pub(super) topic: String,
-    pub(super) is_resolved: bool,
+    pub(super) subject: Subject,
+    /// `None` resolves the alert.
+    pub(super) cause: Option<Code>,
+    /// Whether it notifies the operator.
+    pub(super) is_loud: bool,
     /// The alert to update.
-    pub(super) first: Option<EntryId>,
+    pub(super) card: Option<Card>,
+}
+
+/// It lists only the subjects that have had a problem recently.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Tracker(BTreeMap<Subject, Track>);
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Track {
+    /// The bad time that has added up while no alert was open.
+    bad: u64,
+    /// What the open alert says.
+    shown: Option<Code>,
+    /// It stays for a day after the end, because a problem that returns reopens it.
+    card: Option<Card>,
+    /// For how long the subject has been better than the alert says.
+    better: u64,
+    needs_long_calm: bool,
+    /// The time until the open alert is repeated. It is 0 if the operator has not been notified of its cause.
+    repeat_in: u64,
+    /// For each of the last two notifications, the time until it is a day old.
+    notified: [u64; 2],
+    /// The cause of the last notification.
+    peak: Option<Code>,
+    /// The time until a resolved alert is forgotten.
+    forget_in: u64,
 }
 
 impl Tracker {
-    /// `present` has the topic of each current problem, and the time for which it must last. A change is returned again
-    /// until it is [recorded](Self::record).
-    pub(super) fn changes(&mut self, now: i64, present: &BTreeSet<(String, i64)>) -> Vec<Change> {
-        for (name, _) in present {
-            self.0.entry(name.clone()).or_default();
+    /// The findings hold for the last `seconds`. A change is returned again until it is [recorded](Self::record).
+    pub(super) fn observe(&mut self, seconds: u64, findings: &Findings) -> Vec<Change> {
+        let mut changes = Vec::new();
+        for (subject, finding) in findings {
+            let track = self.0.entry(*subject).or_default();
+            track.age(seconds);
+            changes.extend(track.observe(seconds, *finding).map(|(cause, is_loud)| {
+                Change {
+                    subject: *subject,
+                    cause,
+                    is_loud,
+                    // A notification of a returned problem starts a new alert at the end of the channel.
+                    card: track
+                        .card
+                        .clone()
+                        .filter(|_| track.shown.is_some() || !is_loud),
+                }
+            }));
         }
-
-        let change = |(name, topic): (&String, &mut Topic)| {
-            let problem = present.iter().find(|(other, _)| other == name);
-            if topic.is_present != problem.is_some() {
-                (topic.is_present, topic.since) = (problem.is_some(), now);
-            }
-
-            let is_due = match (&topic.open, problem) {
-                (None, Some((_, delay))) => now - topic.since >= *delay,
-                (Some(alert), Some(_)) => now - alert.sent_at >= WEEK,
-                (Some(alert), None) => now - topic.since >= alert.calm,
-                (None, None) => false,
-            };
-            is_due.then(|| Change {
-                topic: name.clone(),
-                is_resolved: problem.is_none(),
-                first: topic.open.as_ref().map(|alert| alert.first),
-            })
-        };
-        self.0.iter_mut().filter_map(change).collect()
+        self.0
+            .retain(|_, track| track.card.is_some() || track.bad > 0);
+        changes
     }
 
-    pub(super) fn record(&mut self, now: i64, change: Change, first: EntryId) {
-        let topic = self.0.entry(change.topic).or_default();
-        if change.is_resolved {
-            (topic.open, topic.resolved_at) = (None, Some(now));
-            return;
+    pub(super) fn record(&mut self, change: &Change, card: Card) {
+        let track = self.0.entry(change.subject).or_default();
+        if change.is_loud {
+            (track.notified, track.peak) = ([DAY, track.notified[0]], change.cause);
+            track.repeat_in = WEEK;
+        } else if change.cause > track.shown {
+            track.repeat_in = 0;
         }
-
-        // A problem that returns soon would otherwise notify the operator each time.
-        let has_returned = topic.resolved_at.is_some_and(|at| now - at < DAY);
-        let usual_calm = if has_returned { DAY } else { CALM };
-        let calm = topic.open.as_ref().map_or(usual_calm, |alert| alert.calm);
-        topic.open = Some(OpenAlert {
-            first,
-            sent_at: now,
-            calm,
-        });
+        track.needs_long_calm |= track.card.is_some() && track.shown.is_none();
+        (track.shown, track.card) = (change.cause, Some(card));
+        (track.bad, track.better, track.forget_in) = (0, 0, DAY);
     }
 
-    /// Adopts the newest message of an earlier run. `open` is the first message of its alert, unless that is resolved.
-    pub(super) fn recall(&mut self, name: &str, open: Option<EntryId>, sent_at: i64) {
-        let topic = self.0.entry(name.to_owned()).or_default();
-        if topic.open.is_some() || topic.resolved_at.is_some() {
-            return;
+    /// Takes over an open alert whose last message has this age, unless the subject already has one.
+    pub(super) fn adopt(&mut self, cause: Code, card: Card, age: u64) {
+        let track = self.0.entry(cause.subject()).or_default();
+        if track.shown.is_none() {
+            (track.shown, track.card) = (Some(cause), Some(card));
+            (track.repeat_in, track.needs_long_calm) = (WEEK.saturating_sub(age), true);
         }
+    }
 
-        topic.resolved_at = open.is_none().then_some(sent_at);
-        topic.open = open.map(|first| OpenAlert {
-            first,
-            sent_at,
-            calm: CALM_AFTER_START,
-        });
+    /// A new run needs time to notice each problem.
+    pub(super) fn restart(&mut self) {
+        for track in self.0.values_mut().filter(|it| it.shown.is_some()) {
+            (track.better, track.needs_long_calm) = (0, true);
+        }
+    }
+
+    pub(super) fn open_causes(&self) -> impl Iterator<Item = Code> {
+        self.0.values().filter_map(|track| track.shown)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const FIRST: EntryId = EntryId {
-        server: 1,
-        number: 1,
-    };
-
-    /// Checks every 20 seconds. Returns the time and the kind of each message.
-    fn run(
-        mut tracker: Tracker,
-        delay: i64,
-        end: i64,
-        is_present: fn(i64) -> bool,
-    ) -> Vec<(i64, &'static str)> {
-        let mut messages = Vec::new();
-        for now in (0..end).step_by(20) {
-            let present = BTreeSet::from_iter(is_present(now).then(|| ("disk".to_owned(), delay)));
-            for change in tracker.changes(now, &present) {
-                messages.push(match (change.is_resolved, change.first) {
-                    (true, _) => (now, "resolved"),
-                    (false, None) => (now, "raised"),
-                    (false, Some(_)) => (now, "repeated"),
-                });
-                tracker.record(now, change, FIRST);
-            }
+impl Track {
+    fn age(&mut self, seconds: u64) {
+        let [last, before] = &mut self.notified;
+        for time in [last, before, &mut self.repeat_in, &mut self.forget_in] {
+            *time = time.saturating_sub(seconds);
         }
-        messages
+        if self.shown.is_none() && self.forget_in == 0 {
+            *self = Self {
+                bad: self.bad,
+                ..Self::default()
+            };
+        }
     }
 
-    #[test]
-    fn a_lasting_problem_is_raised_repeated_weekly_and_resolved() {
-        let messages = run(Tracker::default(), HOUR, 3 * WEEK, |now| now < 2 * WEEK);
-        let expected = [
-            (HOUR, "raised"),
-            (HOUR + WEEK, "repeated"),
-            (2 * WEEK + 40, "resolved"),
-        ];
-        assert_eq!(messages, expected);
-    }
-
-    #[test]
-    fn brief_outages_are_not_reported() {
-        assert_eq!(
-            run(Tracker::default(), HOUR, WEEK, |now| now % DAY
-                < 50 * MINUTE),
-            []
-        );
-    }
-
-    #[test]
-    fn flapping_raises_two_alerts() {
-        let messages = run(Tracker::default(), 0, WEEK, |now| {
-            now < 3 * DAY && now % 600 < 300
-        });
-        let last_end = 3 * DAY - 300;
-        let expected = [
-            (0, "raised"),
-            (340, "resolved"),
-            (600, "raised"),
-            (last_end + DAY, "resolved"),
-        ];
-        assert_eq!(messages, expected);
-    }
-
-    #[test]
-    fn a_restart_neither_raises_nor_resolves_an_open_alert_early() {
-        let restarted = || {
-            let mut tracker = Tracker::default();
-            tracker.recall("disk", Some(FIRST), -6 * DAY);
-            tracker.recall("disk", None, -8 * DAY);
-            tracker
+    /// Returns what the alert has to say now, and whether that notifies the operator.
+    fn observe(&mut self, seconds: u64, finding: Finding) -> Option<(Option<Code>, bool)> {
+        let cause = match finding {
+            Finding::Bad(cause) => Some(cause),
+            Finding::Good => None,
+            Finding::Unknown => {
+                self.better = 0;
+                return None;
+            }
         };
-        assert_eq!(
-            run(restarted(), 0, WEEK, |now| now > 5 * MINUTE),
-            [(DAY, "repeated")]
-        );
-        assert_eq!(
-            run(restarted(), 0, WEEK, |_| false),
-            [(10 * MINUTE, "resolved")]
-        );
+        self.better = if cause < self.shown {
+            self.better.saturating_add(seconds)
+        } else {
+            0
+        };
+        if self.shown.is_none() {
+            self.bad = match cause {
+                Some(_) => self.bad.saturating_add(seconds),
+                None => self.bad.saturating_sub(seconds.div_ceil(GOOD_PER_BAD)),
+            };
+            cause.filter(|cause| self.bad >= cause.delay())?;
+        }
+
+        // A subject notifies at most twice a day, unless it keeps getting worse.
+        let may_notify = cause.is_some() && (self.notified[1] == 0 || cause > self.peak);
+        let calm = if self.needs_long_calm {
+            LONG_CALM
+        } else {
+            CALM
+        };
+        if cause > self.shown {
+            Some((cause, may_notify))
+        } else if may_notify && self.repeat_in == 0 {
+            Some((cause, true))
+        } else {
+            (self.better >= calm).then_some((cause, false))
+        }
     }
 }

@@ -88,6 +88,7 @@ impl Form for Ntfy {
             Templates {
                 of_field,
                 sequence,
+                status: None,
                 preset,
             }
             .fill(head, draft)?;

@@ -1,0 +1,146 @@
+//! The file in which a server remembers its alerts and its unclean stops. Without that file, only a restart forgets them.
+
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use data_encoding::HEXLOWER;
+use jiff::Timestamp;
+use mles_common::io::file::{self, NamedFile, with_suffix};
+use mles_common::io::thread::lock;
+use serde::{Deserialize, Serialize};
+
+use super::tracker::{DAY, Tracker};
+use crate::base::problem::Code;
+use crate::settings::Settings;
+use crate::tls::self_signed::host_name;
+
+const BYTES_MAX: u64 = 1 << 20;
+
+/// This many unclean stops within a day are a problem.
+const CRASHES_MAX: usize = 3;
+
+/// The file lists at most this many.
+const CRASHES_KEPT: usize = 1000;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Memory {
+    /// Tells apart the servers that share a channel.
+    tag: Option<String>,
+    /// It stays set after a crash.
+    is_running: bool,
+    /// When the server has started after one, in seconds since 1970.
+    crashes: Vec<i64>,
+    subjects: Tracker,
+}
+
+#[derive(Debug)]
+pub(crate) struct Alerts {
+    pub(crate) tag: String,
+    path: Option<PathBuf>,
+    memory: Mutex<Memory>,
+    /// The content of the file. Its lock is held during a write, so the status never takes it.
+    saved: Mutex<Memory>,
+}
+
+impl Alerts {
+    /// A predecessor that still runs has not crashed.
+    pub(crate) fn open(settings: &Settings, port: u16, has_predecessor: bool) -> Self {
+        let beside_history = settings
+            .history
+            .file
+            .as_ref()
+            .map(|it| with_suffix(it, "-problems.json"));
+        let directory = settings
+            .problem_channel
+            .as_ref()
+            .and(settings.inventory.data_directory.as_ref());
+        let path =
+            beside_history.or_else(|| Some(directory?.join(format!("problems-{port}.json"))));
+        let bytes = path
+            .as_ref()
+            .and_then(|it| NamedFile::new("", it).read(BYTES_MAX).ok());
+        let saved: Memory = serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default();
+
+        let mut memory = saved.clone();
+        memory.crashes.retain(is_recent);
+        if memory.is_running && !has_predecessor {
+            memory.crashes.insert(0, Timestamp::now().as_second());
+            memory.crashes.truncate(CRASHES_KEPT);
+        }
+        memory.is_running = true;
+        memory.subjects.restart();
+        // A lone server also recognizes its alerts after a move.
+        let tag = match settings.peering.is_on() {
+            true => memory.tag.get_or_insert_with(|| new_tag(settings)).clone(),
+            false => "server".to_owned(),
+        };
+
+        let alerts = Self {
+            tag,
+            path,
+            memory: memory.into(),
+            saved: saved.into(),
+        };
+        alerts.save();
+        alerts
+    }
+
+    pub(super) fn track<T>(&self, work: impl FnOnce(&mut Tracker) -> T) -> T {
+        work(&mut lock(&self.memory).subjects)
+    }
+
+    pub(crate) fn open_causes(&self) -> Vec<Code> {
+        self.track(|tracker| tracker.open_causes().collect())
+    }
+
+    /// The number of unclean stops in the last day, if that is too high.
+    pub(crate) fn repeated_crashes(&self) -> Option<usize> {
+        let count = lock(&self.memory)
+            .crashes
+            .iter()
+            .filter(|it| is_recent(it))
+            .count();
+        (count >= CRASHES_MAX).then_some(count)
+    }
+
+    /// Writes the file if anything has changed.
+    pub(super) fn save(&self) {
+        let mut saved = lock(&self.saved);
+        let memory = lock(&self.memory).clone();
+        let Some(path) = self.path.as_ref().filter(|_| memory != *saved) else {
+            return;
+        };
+        let bytes = serde_json::to_vec(&memory).expect("all keys are strings");
+        match file::replace(path, &bytes) {
+            Ok(()) => *saved = memory,
+            // The status reports the disk's problem.
+            Err(error) => tracing::debug!("can't write '{}': {error}", path.display()),
+        }
+    }
+
+    /// Records a clean stop.
+    pub(crate) fn close(&self) {
+        lock(&self.memory).is_running = false;
+        self.save();
+    }
+}
+
+fn is_recent(time: &i64) -> bool {
+    Timestamp::now().as_second().abs_diff(*time) < DAY
+}
+
+/// The tag stays the same on this machine, even if it can't be stored.
+fn new_tag(settings: &Settings) -> String {
+    let machine = std::fs::read("/etc/machine-id").unwrap_or_default();
+    let history_file = settings.history.file.as_ref();
+    let history_file = history_file.and_then(|file| std::path::absolute(file).ok());
+    let addresses = settings.listen.addresses();
+
+    let description = format!(
+        "{machine:?} {:?} {history_file:?} {addresses:?}",
+        host_name()
+    );
+    let digest = ring::digest::digest(&ring::digest::SHA256, description.as_bytes());
+    HEXLOWER.encode(&digest.as_ref()[..3])
+}

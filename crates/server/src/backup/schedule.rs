@@ -90,7 +90,10 @@ impl Backups {
         let mut next_look = Instant::now();
         let work = move |is_asked| {
             // Otherwise the disk may sleep until the next backup.
-            let is_in_doubt = lock(&self.missing).as_ref().is_none_or(|it| !it.is_empty());
+            let is_daily = |folder: &PathBuf| folder.parent() == Some(&directory);
+            let is_in_doubt = lock(&self.missing)
+                .as_ref()
+                .is_none_or(|it| it.iter().any(is_daily));
             if is_asked || is_in_doubt && next_look <= Instant::now() {
                 next_look = Instant::now() + RETRY;
                 self.look();

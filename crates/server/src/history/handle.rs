@@ -22,8 +22,8 @@ pub(crate) mod submission;
 /// If the server has a history file, the receiver gets a signal when a change is stored there.
 pub(crate) type Commit = Option<Receiver<()>>;
 
-/// A correction leaves the dates that are at most this far ahead, in microseconds.
-const HOUR: u64 = 3_600_000_000;
+/// A correction leaves the dates that are at most an hour ahead. It happens a moment after the query. In microseconds.
+const KEPT_AHEAD: u64 = 3_660_000_000;
 
 /// A handle to the node's history and to its file.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,7 @@ impl History {
             None => Some(0),
         };
         // Another server's archive can have any dates.
-        let kept = latest(now + HOUR).filter(|_| self.remote.is_none());
+        let kept = latest(now + KEPT_AHEAD).filter(|_| self.remote.is_none());
         Input::TrustClock {
             floor: latest(now).unwrap_or(0),
             kept: kept.unwrap_or(u64::MAX),

@@ -37,7 +37,7 @@ pub(crate) struct PushCounters {
 impl PushCounters {
     /// The services that accept nothing.
     pub(crate) fn refusing(&self) -> Vec<String> {
-        let is_used = self.subscriptions.load(Relaxed) > 0;
+        let is_used = self.subscriptions.load(Relaxed) > 0 || !self.is_on.load(Relaxed);
         let mut failing = lock(&self.failing);
         failing.retain(|_, (_, last)| is_used && last.elapsed() < UNUSED);
         let refusing = failing
@@ -46,10 +46,10 @@ impl PushCounters {
         refusing.map(|(service, _)| service.clone()).collect()
     }
 
-    /// Whether this run has yet to show that the services accept notifications.
-    pub(crate) fn is_pending(&self) -> bool {
-        self.subscriptions.load(Relaxed) > 0
-            && (self.sent.load(Relaxed) == 0 || !lock(&self.failing).is_empty())
+    /// These services have accepted nothing in the last run.
+    pub(crate) fn restore_refusing(&self, services: &[String]) {
+        let failed = |service: &String| (service.clone(), (FAILURES_MAX, Instant::now()));
+        lock(&self.failing).extend(services.iter().map(failed));
     }
 }
 
@@ -58,20 +58,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_service_is_good_only_after_it_has_accepted_a_notification() {
-        let counters = PushCounters::default();
-        assert!(!counters.is_pending());
-        counters.subscriptions.store(1, Relaxed);
-        for (failures, refusing) in [(2, 0), (3, 1)] {
-            lock(&counters.failing).insert("https://a".to_owned(), (failures, Instant::now()));
-            assert_eq!(
-                (counters.refusing().len(), counters.is_pending()),
-                (refusing, true)
-            );
-        }
-        lock(&counters.failing).clear();
-        assert!(counters.is_pending());
-        counters.sent.store(1, Relaxed);
-        assert!(!counters.is_pending());
+    fn a_service_of_the_last_run_refuses_until_no_subscription_is_left() {
+        let (counters, services) = (PushCounters::default(), ["https://a".to_owned()]);
+        counters.restore_refusing(&services);
+        lock(&counters.failing).insert("https://b".to_owned(), (2, Instant::now()));
+        assert_eq!(counters.refusing(), services);
+        counters.is_on.store(true, Relaxed);
+        assert_eq!(counters.refusing(), [""; 0]);
     }
 }

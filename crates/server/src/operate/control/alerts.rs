@@ -39,8 +39,6 @@ struct Reporter {
 /// Starts the thread, if the server has the setting.
 pub(crate) fn start(operator: &Arc<Operator>) -> Result<Option<Trigger>, String> {
     let Some(channel) = operator.settings.problem_channel.clone() else {
-        // Nothing would resolve them.
-        operator.alerts.track(std::mem::take);
         return Ok(None);
     };
     let mut reporter = Reporter {
@@ -62,11 +60,16 @@ pub(crate) fn start(operator: &Arc<Operator>) -> Result<Option<Trigger>, String>
 impl Reporter {
     fn check(&mut self) -> Result<(), String> {
         let (_, findings) = self.operator.diagnose();
-        self.adopt_open_alerts()?;
         let seconds = self.counted.elapsed().as_secs();
         self.counted += Duration::from_secs(seconds);
-
         let alerts = &self.operator.alerts;
+        // Time counts even while the node does not answer.
+        let is_adopted = !alerts.is_incomplete || self.adopt_open_alerts().is_ok();
+        alerts.note(
+            Some(&*self.channel).filter(|_| is_adopted),
+            &self.operator.meter.sources.push,
+        );
+
         for change in alerts.track(|tracker| tracker.observe(seconds, &findings)) {
             let card = self.publish(&change)?;
             alerts.track(|tracker| tracker.record(&change, card));
@@ -79,7 +82,7 @@ impl Reporter {
         Ok(())
     }
 
-    /// Finds the open alerts that the server's memory lacks. A peer or a slow disk can supply them long after the start.
+    /// Finds the open alerts on the channel. A peer or a slow disk can supply them long after the start.
     fn adopt_open_alerts(&self) -> Result<(), String> {
         let channel = self.channel.clone();
         let (records, unix) = self.operator.node.inspect(move |node, now| {
@@ -95,13 +98,18 @@ impl Reporter {
             };
             // The name is that of a subject, or that of a problem.
             let name = version.id.strip_prefix(&format!("{}-", alerts.tag));
-            let cause = Code::all()
-                .rfind(|it| name == Some(it.name()) || name == Some(it.subject().name()));
-            // A member can use the server's name, but must not suppress an alert with a silent one.
-            let is_open = version.state == State::Open && alert.priority == Priority::High;
-            if let Some(cause) = cause.filter(|_| is_open) {
+            let codes = Code::all()
+                .filter(|it| name == Some(it.name()) || name == Some(it.subject().name()));
+            let cause = codes.max_by_key(|it| {
+                alert
+                    .title
+                    .is_some_and(|title| title.starts_with(it.title()))
+            });
+            if let Some(cause) = cause.filter(|_| version.state == State::Open) {
                 let first = version.first.unwrap_or(record.id()).to_string();
-                let age = unix.saturating_sub(record.ts) / 1_000_000;
+                // A member can use the server's name, but must not suppress an alert with a silent one.
+                let age = (alert.priority == Priority::High)
+                    .then(|| unix.saturating_sub(record.ts) / 1_000_000);
                 alerts.track(|tracker| {
                     tracker.adopt(
                         cause,
@@ -157,7 +165,7 @@ impl Reporter {
             ),
         };
         let mut version = Version::new(id, state);
-        (version.first, version.is_calmed) = (first, !change.is_loud && first.is_some());
+        (version.first, version.is_calmed) = (first, change.is_calmed && first.is_some());
 
         let mut fields = Fields::default();
         match self.operator.settings.peering.is_on() {

@@ -150,10 +150,6 @@ impl Operator {
                 Subject::Certificates,
                 lock(&self.orders).iter().any(|it| !it.has_certificate),
             ),
-            (
-                Subject::Push,
-                metrics.push.as_ref().is_some_and(|it| it.is_pending()),
-            ),
         ];
         // Most figures come from the node.
         !status.has(Code::NotResponding) && !unknown.contains(&(subject, true))

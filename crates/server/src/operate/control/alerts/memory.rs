@@ -1,6 +1,6 @@
 //! The file in which a server remembers its alerts and its unclean stops. Without that file, only a restart forgets them.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use data_encoding::HEXLOWER;
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tracker::{DAY, Tracker};
 use crate::base::problem::Code;
+use crate::push::counters::PushCounters;
 use crate::settings::Settings;
 use crate::tls::self_signed::host_name;
 
@@ -31,7 +32,11 @@ struct Memory {
     is_running: bool,
     /// When the server has started after one, in seconds since 1970.
     crashes: Vec<i64>,
+    /// The channel that has the alerts of `subjects`.
+    channel: Option<String>,
     subjects: Tracker,
+    /// The push services that accept nothing.
+    refusing: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -39,13 +44,20 @@ pub(crate) struct Alerts {
     pub(crate) tag: String,
     path: Option<PathBuf>,
     memory: Mutex<Memory>,
-    /// The content of the file. Its lock is held during a write, so the status never takes it.
-    saved: Mutex<Memory>,
+    /// Whether the channel may have open alerts that the file lacks.
+    pub(super) is_incomplete: bool,
+    /// It is held during a write, so the status never takes it.
+    writing: Mutex<()>,
 }
 
 impl Alerts {
     /// A predecessor that still runs has not crashed.
-    pub(crate) fn open(settings: &Settings, port: u16, has_predecessor: bool) -> Self {
+    pub(crate) fn open(
+        settings: &Settings,
+        port: u16,
+        has_predecessor: bool,
+        push: &PushCounters,
+    ) -> Self {
         let beside_history = settings
             .history
             .file
@@ -57,18 +69,19 @@ impl Alerts {
             .and(settings.inventory.data_directory.as_ref());
         let path =
             beside_history.or_else(|| Some(directory?.join(format!("problems-{port}.json"))));
-        let bytes = path
-            .as_ref()
-            .and_then(|it| NamedFile::new("", it).read(BYTES_MAX).ok());
-        let saved: Memory = serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default();
+        let mut memory = path.as_deref().and_then(read).unwrap_or_default();
 
-        let mut memory = saved.clone();
         memory.crashes.retain(is_recent);
         if memory.is_running && !has_predecessor {
             memory.crashes.insert(0, Timestamp::now().as_second());
             memory.crashes.truncate(CRASHES_KEPT);
         }
         memory.is_running = true;
+        push.restore_refusing(&memory.refusing);
+        let keeps_messages = settings.history.file.is_some() || settings.peering.is_on();
+        if !keeps_messages || memory.channel.as_deref() != settings.problem_channel.as_deref() {
+            (memory.channel, memory.subjects) = Default::default();
+        }
         memory.subjects.restart();
         // A lone server also recognizes its alerts after a move.
         let tag = match settings.peering.is_on() {
@@ -76,14 +89,23 @@ impl Alerts {
             false => "server".to_owned(),
         };
 
-        let alerts = Self {
+        let is_incomplete = memory.channel.is_none();
+        let mut alerts = Self {
             tag,
             path,
             memory: memory.into(),
-            saved: saved.into(),
+            is_incomplete,
+            writing: Mutex::default(),
         };
-        alerts.save();
+        alerts.is_incomplete |= !alerts.save();
         alerts
+    }
+
+    /// `channel` is given once the tracker has its open alerts.
+    pub(super) fn note(&self, channel: Option<&str>, push: &PushCounters) {
+        let mut memory = lock(&self.memory);
+        memory.channel = channel.map(str::to_owned);
+        memory.refusing = push.refusing();
     }
 
     pub(super) fn track<T>(&self, work: impl FnOnce(&mut Tracker) -> T) -> T {
@@ -104,19 +126,14 @@ impl Alerts {
         (count >= CRASHES_MAX).then_some(count)
     }
 
-    /// Writes the file if anything has changed.
-    pub(super) fn save(&self) {
-        let mut saved = lock(&self.saved);
+    /// Returns whether the file is current. The status reports a disk that fails.
+    pub(super) fn save(&self) -> bool {
+        let _writing = lock(&self.writing);
         let memory = lock(&self.memory).clone();
-        let Some(path) = self.path.as_ref().filter(|_| memory != *saved) else {
-            return;
-        };
         let bytes = serde_json::to_vec(&memory).expect("all keys are strings");
-        match file::replace(path, &bytes) {
-            Ok(()) => *saved = memory,
-            // The status reports the disk's problem.
-            Err(error) => tracing::debug!("can't write '{}': {error}", path.display()),
-        }
+        // A predecessor writes the same file when it stops.
+        let write = |path: &Path| read(path) == Some(memory) || file::replace(path, &bytes).is_ok();
+        self.path.as_deref().is_some_and(write)
     }
 
     /// Records a clean stop.
@@ -124,6 +141,10 @@ impl Alerts {
         lock(&self.memory).is_running = false;
         self.save();
     }
+}
+
+fn read(path: &Path) -> Option<Memory> {
+    serde_json::from_slice(&NamedFile::new("", path).read(BYTES_MAX).ok()?).ok()
 }
 
 fn is_recent(time: &i64) -> bool {

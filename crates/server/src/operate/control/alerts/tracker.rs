@@ -12,14 +12,17 @@ mod tests;
 pub(super) const DAY: u64 = 24 * 3600;
 const WEEK: u64 = 7 * DAY;
 
-/// An improvement has to last this long.
+/// A subject has to be good for this long before its alert ends.
 const CALM: u64 = 30;
 
-/// The same after a restart, and for a problem that has returned within a day.
+/// The same after a restart or a relapse, and before an alert names a milder problem.
 const LONG_CALM: u64 = 10 * 60;
 
 /// Good time cancels bad time at this ratio, so a subject that is bad for over a fifth of the time gets an alert.
 const GOOD_PER_BAD: u64 = 4;
+
+/// A problem that returns within a day reopens its alert after this time at the latest.
+const RELAPSE: u64 = 60;
 
 /// What the server knows of a subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +52,8 @@ pub(super) struct Change {
     pub(super) cause: Option<Code>,
     /// Whether it notifies the operator.
     pub(super) is_loud: bool,
+    /// Whether it silences the notification of the previous message.
+    pub(super) is_calmed: bool,
     /// The alert to update.
     pub(super) card: Option<Card>,
 }
@@ -64,6 +69,8 @@ struct Track {
     bad: u64,
     /// What the open alert says.
     shown: Option<Code>,
+    /// Whether the last message has notified the operator.
+    is_loud: bool,
     /// It stays for a day after the end, because a problem that returns reopens it.
     card: Option<Card>,
     /// For how long the subject has been better than the alert says.
@@ -91,6 +98,7 @@ impl Tracker {
                     subject: *subject,
                     cause,
                     is_loud,
+                    is_calmed: track.is_loud && !is_loud,
                     // A notification of a returned problem starts a new alert at the end of the channel.
                     card: track
                         .card
@@ -113,16 +121,17 @@ impl Tracker {
             track.repeat_in = 0;
         }
         track.needs_long_calm |= track.card.is_some() && track.shown.is_none();
-        (track.shown, track.card) = (change.cause, Some(card));
+        (track.shown, track.card, track.is_loud) = (change.cause, Some(card), change.is_loud);
         (track.bad, track.better, track.forget_in) = (0, 0, DAY);
     }
 
-    /// Takes over an open alert whose last message has this age, unless the subject already has one.
-    pub(super) fn adopt(&mut self, cause: Code, card: Card, age: u64) {
+    /// Takes over an open alert, unless the subject already has one. `age` is that of its last message, if that was loud.
+    pub(super) fn adopt(&mut self, cause: Code, card: Card, age: Option<u64>) {
         let track = self.0.entry(cause.subject()).or_default();
         if track.shown.is_none() {
             (track.shown, track.card) = (Some(cause), Some(card));
-            (track.repeat_in, track.needs_long_calm) = (WEEK.saturating_sub(age), true);
+            track.repeat_in = age.map_or(0, |age| WEEK.saturating_sub(age));
+            (track.is_loud, track.needs_long_calm) = (age.is_some(), true);
         }
     }
 
@@ -172,12 +181,17 @@ impl Track {
                 Some(_) => self.bad.saturating_add(seconds),
                 None => self.bad.saturating_sub(seconds.div_ceil(GOOD_PER_BAD)),
             };
-            cause.filter(|cause| self.bad >= cause.delay())?;
+            let longest = if self.card.is_some() {
+                RELAPSE
+            } else {
+                u64::MAX
+            };
+            cause.filter(|cause| self.bad >= cause.delay().min(longest))?;
         }
 
         // A subject notifies at most twice a day, unless it keeps getting worse.
         let may_notify = cause.is_some() && (self.notified[1] == 0 || cause > self.peak);
-        let calm = if self.needs_long_calm {
+        let calm = if self.needs_long_calm || cause.is_some() {
             LONG_CALM
         } else {
             CALM

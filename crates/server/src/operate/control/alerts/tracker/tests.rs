@@ -127,6 +127,15 @@ fn the_alert_follows_any_sequence_of_findings() {
             loud.windows(most + 1).all(|it| it[most] - it[0] >= DAY),
             "seed {seed}"
         );
+        // An alert improves at most every ten minutes after its first end, and worsens once for each cause in between.
+        let most = 7 * (1 + CAUSES.len());
+        assert!(
+            server
+                .messages
+                .windows(most + 1)
+                .all(|it| it[most].0 - it[0].0 >= HOUR),
+            "seed {seed}"
+        );
         resolved += server.messages.iter().filter(|it| it.1.is_none()).count();
         quiet += server
             .messages

@@ -318,7 +318,7 @@ fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
 /// V4.5, V8.4
 #[test]
 fn after_a_correction_only_the_remaining_dates_stay_hidden() {
-    for (kept, expected) in [(0, 1), (START + DAY / 48, 0), (u64::MAX, 0)] {
+    for (kept, expected) in [(0, 1), (START + DAY / 24, 0), (u64::MAX, 0)] {
         let mut server = after_a_jump_in_an_earlier_run();
         invite_guest(&mut server, START + 2_000_000);
         server.world.advance(Duration::from_secs(60));

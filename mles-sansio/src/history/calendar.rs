@@ -306,15 +306,14 @@ impl Calendar {
     }
 
     /// After a correction, no message is dated later than `latest`. A corrected date is only an
-    /// estimate, so the dates up to there stay doubted.
-    pub(crate) fn shorten_doubt(&mut self, latest: u64) {
-        if self.doubt.is_some() || self.unplaced.is_some() {
-            let until = latest.saturating_add(1);
-            self.doubted = self
-                .doubted_dates()
-                .map(|dates| DoubtedDates { until, ..dates });
-            (self.doubt, self.unplaced, self.stored_at) = (None, None, None);
-        }
+    /// estimate, so the dates up to there stay doubted. Returns their new end, if there was a doubt.
+    pub(crate) fn shorten_doubt(&mut self, latest: u64) -> Option<u64> {
+        let is_in_doubt = self.doubt.is_some() || self.unplaced.is_some();
+        let dates = self.doubted_dates().filter(|_| is_in_doubt)?;
+        let until = latest.saturating_add(1);
+        self.doubted = Some(DoubtedDates { until, ..dates });
+        (self.doubt, self.unplaced, self.stored_at) = (None, None, None);
+        Some(until)
     }
 
     /// The date for a new entry. A runtime reads its clock once for many messages. Each of them gets a later date than

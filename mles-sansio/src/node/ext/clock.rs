@@ -77,14 +77,13 @@ impl Node {
     }
 
     /// A message that gets too early a date can fall before the start of a reader (V8.3).
-    fn report_backdating(&mut self) {
-        let Now { mono, unix } = self.cx.now;
+    fn report_backdating(&mut self, ts: u64) {
         // No node has this origin, so no reader covers the loss.
         let origin = NodeId(self.cx.node_id.0 ^ 1 << 127);
         let loss = GeneralLoss {
             origin,
-            number: mono.as_micros() + 1,
-            ts: unix,
+            number: self.cx.now.mono.as_micros() + 1,
+            ts,
         };
         self.restore_general_loss(loss);
         self.cx
@@ -128,11 +127,11 @@ impl Node {
         }
         cx.channels.correct_own_dates(&correction);
         self.sessions.correct_dates(&correction, cx.now.unix);
-        if !is_exact {
-            self.report_backdating();
-        }
-        if let Some(calendar) = &mut self.cx.calendar {
-            calendar.shorten_doubt(kept.clamp(now, latest_right).max(correction.floor));
+        let latest = kept.clamp(now, latest_right).max(correction.floor);
+        let doubted_until = cx.calendar.as_mut().and_then(|it| it.shorten_doubt(latest));
+        // A key that can't read the doubted dates starts after them, and has to learn of its loss too.
+        if let Some(ts) = doubted_until.or((!is_exact).then_some(now)) {
+            self.report_backdating(ts);
         }
         self.cx.out.emit(Output::CorrectDates(correction));
         self.cx.store_time(false);

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tracker::{DAY, Tracker};
 use crate::base::problem::Code;
+use crate::history::base::location::directory_of;
 use crate::push::counters::PushCounters;
 use crate::settings::Settings;
 use crate::tls::self_signed::host_name;
@@ -133,7 +134,12 @@ impl Alerts {
         let bytes = serde_json::to_vec(&memory).expect("all keys are strings");
         // A predecessor writes the same file when it stops.
         let write = |path: &Path| read(path) == Some(memory) || file::replace(path, &bytes).is_ok();
-        self.path.as_deref().is_some_and(write)
+        // A missing directory may belong to a disk that is not mounted yet.
+        let has_directory = |path: &&Path| directory_of(path).is_dir();
+        self.path
+            .as_deref()
+            .filter(has_directory)
+            .is_some_and(write)
     }
 
     /// Records a clean stop.

@@ -2,45 +2,9 @@
 //!
 //! # For the servers
 //!
-//! ```no_run
-//! use std::sync::{Arc, mpsc::channel};
-//! use std::time::SystemTime;
-//!
-//! use crate::acme::{Acme, LETS_ENCRYPT, Settings};
-//! use crate::tls::{CertificateResolver, server_config};
-//!
-//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! let settings = Settings {
-//!     domains: vec!["example.org".try_into()?, "www.example.org".try_into()?],
-//!     contacts: vec!["mailto:admin@example.org".into()],
-//!     cache: Some("/var/lib/mles".into()),
-//!     directory: LETS_ENCRYPT.into(),
-//!     trust: Vec::new(),
-//!     profile: None,
-//!     external_account: None,
-//! };
-//! let acme = Acme::open(settings, SystemTime::now())?;
-//!
-//! // Port 443. Without a certificate yet, begin with a self-signed one.
-//! let shown = Arc::new(CertificateResolver::new(acme.identities()));
-//! let challenges = acme.challenges();
-//! let tls = challenges.server_config(&server_config(&shown));
-//!
-//! // Port 80, and unencrypted requests from a proxy: answer 200 with this text, before any redirect.
-//! let answer = challenges.http_answer("/.well-known/acme-challenge/token");
-//!
-//! // Send a message on SIGHUP. When the sender is dropped, the thread ends.
-//! let (ask, asked) = channel();
-//! std::thread::Builder::new()
-//!     .name("certificates".into())
-//!     .spawn(move || acme.run(|identities| shown.replace_after(0, identities), &asked))?;
-//! # Ok(())
-//! # }
-//! ```
-//!
 //! - The listeners must be open before [`Acme::run`]: the authority connects within seconds.
 //! - With `--tls-cert` besides, its certificates come first in the resolver: pass their number to
-//!   [`replace_after`](crate::tls::CertificateResolver::replace_after) in place of 0.
+//!   [`replace_after`](crate::tls::CertificateResolver::replace_after).
 //! - The authority connects from several addresses at once, so limits for each source do not concern it.
 //! - After a handshake with the protocol [`ACME_TLS`] the connection carries nothing: close it.
 //!

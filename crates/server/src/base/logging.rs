@@ -103,7 +103,7 @@ mod tests {
         assert_eq!(filter(""), Some(usual()));
         assert_eq!(filter("\"INFO\""), Some(usual()));
         let ours = filter("warn,mles=debug").unwrap();
-        assert!(ours.would_enable("crate::program", &Level::DEBUG));
+        assert!(ours.would_enable("mles_server::run", &Level::DEBUG));
         assert!(!ours.would_enable("other", &Level::INFO));
         for unknown in ["warning", "warn;mles=debug", "mles=verbose"] {
             assert_eq!(filter(unknown), None, "{unknown}");

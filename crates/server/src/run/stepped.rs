@@ -11,6 +11,8 @@ use mles_sansio::internal::{Found, Page, PageRequest};
 use mles_sansio::publish::{Caller, Published};
 use mles_sansio::{Config, EntryId, Frame, Now, Output, Seed, header};
 
+use crate::Node;
+use crate::base::inbox::Inbox;
 use crate::history::base::counters::HistoryFile;
 use crate::history::base::location::folder_of;
 use crate::history::base::platform::{Machine, Platform};
@@ -26,7 +28,7 @@ use crate::history::readers::fetches::answer_fetch;
 use crate::history::recorder::Recorder;
 use crate::history::recorder::storage::Storage;
 use crate::history::writer::Writer;
-use crate::{Driver, Inbox, Node, SideEffect};
+use crate::run::driver::{Driver, SideEffect};
 
 /// The node's thread.
 #[derive(Debug)]

@@ -1,14 +1,5 @@
 //! The proxy: requests under a path go to another HTTP server, the *upstream*.
 //!
-//! ```no_run
-//! # fn main() -> Result<(), String> {
-//! use crate::web::proxy::Proxies;
-//!
-//! let rules = ["/api=http://127.0.0.1:3000".parse()?, "/admin=http://unix:/run/admin.sock".parse()?];
-//! let proxies = Proxies::new(&rules)?;
-//! # Ok(()) }
-//! ```
-//!
 //! [`Proxies::respond`] answers a request if it has a rule for its path. `/api/users?id=7` becomes `/users?id=7` at the
 //! upstream.
 //!

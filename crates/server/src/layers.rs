@@ -35,7 +35,7 @@ fn imports(text: &str, depth: usize) -> Vec<String> {
         .collect()
 }
 
-/// Each module of a crate, with a name that it imports. `Node` is the core's type.
+/// Each module of a crate, with a name that it imports. `Node` is the core's type, and `echo` replaces it in a test.
 fn edges(source: &str) -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join(source);
     let mut edges = Vec::new();
@@ -46,7 +46,9 @@ fn edges(source: &str) -> Vec<(String, String)> {
         edges.extend(names.into_iter().map(|name| (module.clone(), name)));
     }
     edges.retain(|(from, to)| {
-        from != to && to != "Node" && !["lib", "layers", "fuzz"].contains(&&**from)
+        from != to
+            && !["Node", "echo"].contains(&&**to)
+            && !["lib", "layers", "fuzz"].contains(&&**from)
     });
     assert!(!edges.is_empty());
     edges

@@ -234,7 +234,11 @@ fn script_and_model_agree() {
                     Script::read(&mut model, &room, &[]),
                     Script::losses(&mut model, &room),
                 );
-                prop_assert_eq!(real.read_all(&room, &[]), modelled);
+                let mut stored = real.read_all(&room, &[]);
+                // Only the real script is given the senders' numbers.
+                let sent = std::mem::take(&mut stored.0.sent);
+                prop_assert!(sent.iter().all(|(id, sent)| sent.number.get() == id.number));
+                prop_assert_eq!(stored, modelled);
                 batch.clear();
             }
         }

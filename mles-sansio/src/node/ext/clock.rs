@@ -129,11 +129,11 @@ impl Node {
         self.sessions.correct_dates(&correction, cx.now.unix);
         let latest = kept.clamp(now, latest_right).max(correction.floor);
         let doubted_until = cx.calendar.as_mut().and_then(|it| it.shorten_doubt(latest));
+        cx.out.emit(Output::CorrectDates(correction));
         // A key that can't read the doubted dates starts after them, and has to learn of its loss too.
         if let Some(ts) = doubted_until.or((!is_exact).then_some(now)) {
             self.report_backdating(ts);
         }
-        self.cx.out.emit(Output::CorrectDates(correction));
         self.cx.store_time(false);
     }
 }

@@ -150,6 +150,10 @@ impl Operator {
                 Subject::Certificates,
                 lock(&self.orders).iter().any(|it| !it.has_certificate),
             ),
+            (
+                Subject::Push,
+                !self.meter.sources.push.refusing().is_empty(),
+            ),
         ];
         // Most figures come from the node.
         !status.has(Code::NotResponding) && !unknown.contains(&(subject, true))

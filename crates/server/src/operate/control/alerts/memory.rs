@@ -78,6 +78,10 @@ impl Alerts {
             memory.crashes.truncate(CRASHES_KEPT);
         }
         memory.is_running = true;
+        // Only the thread for alerts keeps this list current.
+        memory
+            .refusing
+            .retain(|_| settings.problem_channel.is_some());
         push.restore_refusing(&memory.refusing);
         let keeps_messages = settings.history.file.is_some() || settings.peering.is_on();
         if !keeps_messages || memory.channel.as_deref() != settings.problem_channel.as_deref() {

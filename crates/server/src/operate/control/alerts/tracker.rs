@@ -75,6 +75,8 @@ struct Track {
     card: Option<Card>,
     /// For how long the subject has been better than the alert says.
     better: u64,
+    /// For how long it has been good.
+    good: u64,
     needs_long_calm: bool,
     /// The time until the open alert is repeated. It is 0 if the operator has not been notified of its cause.
     repeat_in: u64,
@@ -138,7 +140,7 @@ impl Tracker {
     /// A new run needs time to notice each problem.
     pub(super) fn restart(&mut self) {
         for track in self.0.values_mut().filter(|it| it.shown.is_some()) {
-            (track.better, track.needs_long_calm) = (0, true);
+            (track.better, track.good, track.needs_long_calm) = (0, 0, true);
         }
     }
 
@@ -167,7 +169,7 @@ impl Track {
             Finding::Bad(cause) => Some(cause),
             Finding::Good => None,
             Finding::Unknown => {
-                self.better = 0;
+                (self.better, self.good) = (0, 0);
                 return None;
             }
         };
@@ -176,6 +178,7 @@ impl Track {
         } else {
             0
         };
+        self.good = cause.map_or(self.good.saturating_add(seconds).min(LONG_CALM), |_| 0);
         if self.shown.is_none() {
             self.bad = match cause {
                 Some(_) => self.bad.saturating_add(seconds),
@@ -201,7 +204,8 @@ impl Track {
         } else if may_notify && self.repeat_in == 0 {
             Some((cause, true))
         } else {
-            (self.better >= calm).then_some((cause, false))
+            let improved = cause.map_or(self.good, |_| self.better);
+            (improved >= calm).then_some((cause, false))
         }
     }
 }

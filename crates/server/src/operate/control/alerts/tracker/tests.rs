@@ -65,6 +65,15 @@ fn a_lasting_problem_is_raised_worsened_repeated_weekly_and_resolved() {
 }
 
 #[test]
+fn a_milder_problem_does_not_count_as_good_time() {
+    let mut server = Server::default();
+    server.spend(HOUR, Bad(CAUSES[2]));
+    server.spend(60, Bad(CAUSES[0]));
+    server.tick(Good);
+    assert_eq!(server.card(), Some(CAUSES[2]));
+}
+
+#[test]
 fn bad_time_adds_up_unless_it_is_rare() {
     for (good, opens) in [(5 * 60, true), (2 * HOUR, true), (DAY, false)] {
         let mut server = Server::default();

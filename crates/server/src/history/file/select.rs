@@ -14,6 +14,14 @@ use super::tables::window::stored;
 use super::trouble::Trouble;
 use crate::history::base::selection::{Candidate, Filter};
 
+/// The rows that can be edits of a message: those that are dated later, or were archived later.
+/// After a wrong clock or a repair, only one of the two holds. If the archive lacks the message,
+/// these are all rows of the channel.
+const MESSAGE_AND_LATER: &str = "id IN (\
+    WITH message AS (SELECT id, ts FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3) \
+    SELECT id FROM archived WHERE channel = ?1 AND ts >= ifnull((SELECT ts FROM message), 0) \
+    UNION ALL SELECT id FROM archived WHERE id > (SELECT id FROM message) AND +channel = ?1)";
+
 /// Passes at least those messages to `visit` that match the filter.
 pub(crate) fn select(
     connection: &Connection,
@@ -57,10 +65,14 @@ pub(crate) fn select_from_archive(
     let mut select =
         connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let (condition, values) = match filter.id.filter(|_| filter.editor.is_none()) {
-        Some(id) => ("server = ? AND seq = ?", [id.server, id.number]),
-        None => (
-            "ts BETWEEN ? AND ?",
+    let (condition, values) = match (filter.id, &filter.editor) {
+        (Some(id), None) => (
+            "channel = ?1 AND server = ?2 AND seq = ?3",
+            [id.server, id.number],
+        ),
+        (Some(id), Some(_)) => (MESSAGE_AND_LATER, [id.server, id.number]),
+        (None, _) => (
+            "channel = ?1 AND ts BETWEEN ?2 AND ?3",
             [filter.since.unwrap_or(0), filter.latest()],
         ),
     };
@@ -70,7 +82,7 @@ pub(crate) fn select_from_archive(
         .as_ref()
         .map_or("NULL, NULL", |_| "payload, has_file");
     let select = format!(
-        "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE channel = ? AND {condition}"
+        "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE {condition}"
     );
     let mut select = connection.prepare(&select)?;
     for channel in channels {
@@ -137,4 +149,38 @@ fn end_of(mut file: File) -> io::Result<Vec<u8>> {
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(64)))?;
     file.read_to_end(&mut end)?;
     Ok(end)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::file::{archive, tables};
+
+    #[test]
+    fn the_search_for_edits_skips_only_what_is_older_by_date_and_by_arrival() {
+        let connection = Connection::open_in_memory().unwrap();
+        tables::create_tables(&connection).unwrap();
+        archive::create_tables(&connection).unwrap();
+        // In the order of their arrival. Number 3 is the message, and number 6 is on another channel.
+        let rows = "INSERT INTO kept (name, retention) VALUES ('a', 'forever'), ('b', 'forever'); \
+            INSERT INTO archived (channel, ts, server, seq, uid, payload) VALUES \
+            (1, 10, 7, 1, 'ann', ''), (1, 90, 7, 2, 'ann', ''), (1, 50, 7, 3, 'ann', ''), \
+            (1, 20, 7, 4, 'ann', ''), (1, 60, 7, 5, 'ann', ''), (2, 70, 7, 6, 'ann', '')";
+        connection.execute_batch(rows).unwrap();
+        let candidates = |number| {
+            let filter = Filter {
+                channel: Some("a".to_owned()),
+                id: Some(EntryId { server: 7, number }),
+                editor: Some("ann".into()),
+                ..Filter::default()
+            };
+            let mut numbers = Vec::new();
+            let mut visit = |candidate: Candidate<'_>| numbers.push(candidate.id.number);
+            select_from_archive(&connection, Path::new(""), &filter, &mut visit).unwrap();
+            numbers
+        };
+
+        assert_eq!(candidates(3), [2, 3, 4, 5]);
+        assert_eq!(candidates(9), [1, 2, 3, 4, 5], "the archive lacks it");
+    }
 }

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use crate::access::Denial;
 use crate::api::{
-    CloseReason, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output, Source,
-    Violation,
+    CloseReason, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output, Role,
+    Source, Violation,
 };
 use crate::channel::ENTRY_COST;
 use crate::channel::accept::NewMessage;
@@ -101,20 +101,19 @@ pub(crate) struct Joiner {
 type PeerUpgrade = Option<(Nonces, Source)>;
 
 impl Sessions {
-    /// `nonces` are present if the request was that of a peer.
     pub(crate) fn handle_opened(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
         source: Source,
-        nonces: Option<Nonces>,
+        role: Role,
     ) {
         let deadline = cx.now.mono + cx.config.header_timeout;
         cx.out.timers.arm(deadline, Deadline::Header(conn)); // H3.1
         let state = Conn::AwaitHeader {
             deadline,
             source,
-            nonces,
+            role,
         };
         self.conns.insert(conn, state);
     }
@@ -136,11 +135,11 @@ impl Sessions {
                 &mut Conn::AwaitHeader {
                     deadline,
                     source,
-                    nonces,
+                    role,
                 },
             ) => {
                 self.remove(cx, conn); // The header decides what the connection becomes.
-                return self.handle_header(cx, conn, (source, nonces), deadline, frame);
+                return self.handle_header(cx, conn, (source, role), deadline, frame);
             }
             (
                 ConnEvent::Frame(_),
@@ -289,7 +288,7 @@ enum Conn {
     AwaitHeader {
         deadline: Instant,
         source: Source,
-        nonces: Option<Nonces>,
+        role: Role,
     },
     /// The header waits for the runtime's decision.
     AwaitHost(Box<AwaitHost>),

@@ -170,7 +170,7 @@ impl<'a> Life<'a> {
         let mut fields = match self.byte() % 4 {
             1 if self.opened.is_multiple_of(4) => {
                 let (list, key) = (List::parse(channel).unwrap(), inputs::key(key));
-                return compose_header((uid, key.as_ref()), &list, Some(2), None).unwrap();
+                return compose_header((uid, key.as_ref()), &list, Some(2), None);
             }
             2 => inputs::entries_fields(&self.node, None),
             3 => inputs::entries_fields(&self.node, Some(self.opened % 8)),

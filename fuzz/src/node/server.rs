@@ -263,7 +263,7 @@ impl ServerStep {
                     Some(last.into()),
                     cursor,
                 );
-                runtime.join(header.expect("a short header"), Remote::Feed);
+                runtime.join(header, Remote::Feed);
             }
             Self::SetRules(rules, hidden) => {
                 let mut rules =

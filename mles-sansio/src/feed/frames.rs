@@ -12,29 +12,33 @@ use crate::history::IdRange;
 use crate::history::stamps::Stamps;
 use crate::wire::auth;
 use crate::wire::envelope::{self, Envelope};
-use crate::wire::header::{self, WATCHER_MARK};
+use crate::wire::header::WATCHER_MARK;
 use crate::wire::json::{self, Value};
 
 /// The header of a feed whose replay has at most `last` messages of each channel, and ends with
-/// [`Item::Mark`]. Returns `None` if the header would be too long.
+/// [`Item::Mark`]. With a long list, it exceeds [`HEADER_MAX`](crate::HEADER_MAX).
 #[must_use]
 pub fn compose_header(
     (uid, key): (&str, Option<&Key>),
     list: &List,
     last: Option<u64>,
     cursor: Option<Cursor>,
-) -> Option<Frame> {
+) -> Frame {
     let (list, last) = (format!("{list}"), last.unwrap_or(u64::MAX));
     let last = last.min(NUMBER_MAX - 1);
-    let mut fields = format!(r#""feed":true,"watch":{last},"live":"{WATCHER_MARK}""#);
+    let mut text = format!(
+        r#"{{"uid":"{}","channel":"{}","feed":true,"watch":{last},"live":"{WATCHER_MARK}""#,
+        json::escaped(uid),
+        json::escaped(&list)
+    );
     if key.is_some() {
         let hash = auth::hash(&auth::feed_uid(uid), &list, key);
-        _ = write!(fields, r#","auth":"{hash:016x}""#);
+        _ = write!(text, r#","auth":"{hash:016x}""#);
     }
     if let Some(cursor) = cursor {
-        _ = write!(fields, r#","cursor":"{cursor}""#);
+        _ = write!(text, r#","cursor":"{cursor}""#);
     }
-    header::with_members(&header::announcement(uid, &list), &fields)
+    Frame::text(text + "}")
 }
 
 /// A frame that a feed receives after [`compose_header`].

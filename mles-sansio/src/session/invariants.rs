@@ -25,10 +25,8 @@ impl Sessions {
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
-                Conn::AwaitHeader {
-                    deadline, nonces, ..
-                } => {
-                    (0, deadline.micros_since(now), nonces).hash(state);
+                Conn::AwaitHeader { deadline, role, .. } => {
+                    (0, deadline.micros_since(now), role).hash(state);
                 }
                 Conn::AwaitIncumbent(waiting) => {
                     let left = waiting.deadline.micros_since(now);

@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use super::{
     AwaitHost, Conn, DeliveryState, Effect, HistoryWait, Joiner, Session, Sessions, Usage,
 };
-use crate::api::{ConnId, Frame, GroupId, Instant, Nonces, Notice, Source, Violation};
+use crate::api::{ConnId, Frame, GroupId, Instant, Notice, Role, Source, Violation};
 use crate::context::{Awaited, Context, Deadline};
 use crate::wire::auth::Auth;
 use crate::wire::header::Extensions;
@@ -49,11 +49,15 @@ impl Sessions {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        (source, nonces): (Source, Option<Nonces>),
+        (source, role): (Source, Role),
         deadline: Instant,
         frame: Frame,
     ) -> Option<Effect> {
-        let (header, extensions) = match header::parse_all(&frame) {
+        let parsed = match role == Role::Translated {
+            true => header::parse_any_size(&frame),
+            false => header::parse_all(&frame),
+        };
+        let (header, extensions) = match parsed {
             Ok(header) => header,
             Err(Violation::HeaderMissingMember) => {
                 return self.handle_query(cx, conn, source, &frame);
@@ -61,9 +65,14 @@ impl Sessions {
             Err(violation) => return self.close_for_violation(cx, conn, violation),
         };
         if header.peer {
+            let upgrade = if let Role::Peer(nonces) = role {
+                Some((nonces, source))
+            } else {
+                None
+            };
             return Some(Effect::Handshake {
                 conn,
-                upgrade: nonces.map(|nonces| (nonces, source)),
+                upgrade,
                 frame,
             });
         }

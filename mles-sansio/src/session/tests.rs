@@ -17,8 +17,8 @@ fn a_channel_is_not_left_while_a_newcomer_takes_over_the_uid() {
         permit: None,
     };
     let (first, second) = (ConnId(1), ConnId(2));
-    sessions.handle_opened(cx, first, Source(0), None);
-    sessions.handle_opened(cx, second, Source(0), None);
+    sessions.handle_opened(cx, first, Source(0), Role::Accepted);
+    sessions.handle_opened(cx, second, Source(0), Role::Accepted);
 
     let effect = sessions.handle(cx, first, header());
     assert_eq!(effect, Some(Effect::Join(joiner(first))));

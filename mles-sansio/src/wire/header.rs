@@ -61,6 +61,11 @@ pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation
     if frame.payload.len() > HEADER_MAX {
         return Err(Violation::HeaderTooBig); // H2.1
     }
+    parse_any_size(frame)
+}
+
+/// For a header that the runtime has composed.
+pub(crate) fn parse_any_size(frame: &Frame) -> Result<(Header, Extensions), Violation> {
     if frame.kind != Kind::Text {
         return Err(Violation::HeaderNotText); // H1.1
     }

@@ -44,7 +44,7 @@ fn a_client_reads_the_frames_of_the_header_that_it_composes() {
     let mut server = Server::new(config(9));
     server.post("a\"b=1");
     let (key, list) = (Key::new(b"all"), List::parse("a*").unwrap());
-    let header = compose_header(("dash", key.as_ref()), &list, None, None).unwrap();
+    let header = compose_header(("dash", key.as_ref()), &list, None, None);
     server.step(open(9));
     let mut items = Vec::new();
     for output in server.world.step(crate::common::frame(9, header)) {

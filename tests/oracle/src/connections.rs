@@ -77,7 +77,9 @@ impl Connections {
             reading: Reading::FirstFrame,
             next_sent: match role {
                 Role::Dialed { .. } => Sending::LinkFrame,
-                Role::Accepted | Role::Peer(_) | Role::Bridged { .. } => Sending::ClientMessage,
+                Role::Accepted | Role::Translated | Role::Peer(_) | Role::Bridged { .. } => {
+                    Sending::ClientMessage
+                }
             },
             role,
             group: None,

@@ -147,7 +147,7 @@ impl Reconnecting {
             }
             self.exchange(&mut socket, deadline);
         }
-        header.iter().for_each(|header| socket.send(header));
+        socket.send(&header);
         Ok(socket)
     }
 

@@ -4,7 +4,7 @@ use std::collections::{HashSet, VecDeque};
 
 use mles_sansio::client::HistoryOptions;
 use mles_sansio::feed::{Item, List, REPLAY_MAX, compose_header};
-use mles_sansio::{EntryId, Sent};
+use mles_sansio::{EntryId, HEADER_MAX, Sent};
 
 use super::{Cursor, Update};
 use crate::chat::Names;
@@ -51,8 +51,10 @@ impl Progress {
         cursor: Option<Cursor>,
     ) -> Result<Self, Error> {
         let longest = compose_header((&name, key.as_ref()), &list, None, Some(Cursor::at_time(0)));
-        let too_long = "the list of channels is too long: a prefix can replace many names";
-        longest.ok_or_else(|| Error::Invalid(too_long.to_owned()))?;
+        if longest.payload.len() > HEADER_MAX {
+            let too_long = "the list of channels is too long: a prefix can replace many names";
+            return Err(Error::Invalid(too_long.to_owned()));
+        }
         Ok(Self {
             name,
             key,
@@ -67,7 +69,7 @@ impl Progress {
     }
 
     /// The header for a new connection.
-    pub(super) fn begin(&mut self) -> Option<Frame> {
+    pub(super) fn begin(&mut self) -> Frame {
         self.stage = Stage::Unconfirmed;
         let last = self.last.filter(|_| !self.is_caught_up);
         compose_header(
@@ -165,7 +167,7 @@ mod tests {
     }
 
     fn header(progress: &mut Progress) -> String {
-        String::from_utf8(progress.begin().unwrap().payload.to_vec()).unwrap()
+        String::from_utf8(progress.begin().payload.to_vec()).unwrap()
     }
 
     /// The ages of the messages that result from a message with this channel and number.

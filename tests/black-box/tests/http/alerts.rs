@@ -17,6 +17,7 @@ black_box::shared! {
     the_command_sends_a_file_with_a_caption,
     an_attachment_of_ntfy_comes_back_unchanged,
     ntfy_refuses_what_it_would_drop,
+    a_subscriber_of_ntfy_can_name_64_topics_of_64_characters,
     an_attachment_has_its_type_and_its_public_address,
     a_shared_key_is_not_anonymous,
 }
@@ -90,6 +91,16 @@ fn a_subscriber_of_ntfy_reads_several_topics(binary: &Binary) {
     let expected = json!({"event": "message", "topic": "b", "title": "Smoke", "message": "Cellar",
         "priority": 5, "tags": ["fire"], "click": "https://h/cam"});
     assert_eq!(event, expected);
+}
+
+fn a_subscriber_of_ntfy_can_name_64_topics_of_64_characters(binary: &Binary) {
+    let server = Server::start(binary, "--ntfy");
+    let topics = Vec::from_iter((0..64).map(|number| format!("{number:064}")));
+    ntfy(&server, &format!("POST /{}", topics[63]), "", b"last");
+
+    let events = messages(&server, &format!("/{}/json?poll=1", topics.join(",")));
+    assert_eq!(events.len(), 1);
+    assert_eq!(events[0]["topic"], topics[63]);
 }
 
 /// The first file is in memory, and the second one only in the archive.

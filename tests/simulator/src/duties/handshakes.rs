@@ -66,7 +66,7 @@ impl Monitor {
                 (Some(nonces), Some(peer.0 as usize))
             }
             Role::Peer(nonces) => (Some(nonces), None),
-            Role::Accepted | Role::Bridged { .. } => (None, None),
+            Role::Accepted | Role::Translated | Role::Bridged { .. } => (None, None),
         };
         self.openings.insert(
             conn,

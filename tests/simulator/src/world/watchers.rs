@@ -60,7 +60,12 @@ impl World<'_> {
             })
             .ok()?;
             let cursor = position.map_or(Some(Cursor::at_time(0)), |text| Cursor::parse(&text));
-            feed::compose_header(("feed", secret(setup.key).as_ref()), &list, None, cursor)
+            Some(feed::compose_header(
+                ("feed", secret(setup.key).as_ref()),
+                &list,
+                None,
+                cursor,
+            ))
         });
         if let Some((header, process)) = header.zip(self.servers[setup.server].process) {
             self.ledger.connect(reader, setup.server, self.now());

@@ -30,7 +30,7 @@ impl Arrival {
         register: impl FnOnce(ConnId, Arc<TcpStream>, Place) -> io::Result<S>,
     ) -> ConnId {
         let transport = match self.opened.role {
-            Role::Accepted | Role::Peer(_) => Transport::accepted,
+            Role::Accepted | Role::Translated | Role::Peer(_) => Transport::accepted,
             Role::Dialed { .. } | Role::Bridged { .. } => Transport::dialed,
         };
         connections.open(self.opened, |conn| {

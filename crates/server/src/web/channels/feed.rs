@@ -3,10 +3,10 @@
 use mles_common::feed_list;
 use mles_connection::admission::Accepted;
 use mles_connection::reader::Reader;
-use mles_sansio::Frame;
 use mles_sansio::access::Rights;
 use mles_sansio::feed::{self, Cursor, List};
 use mles_sansio::publish::Caller;
+use mles_sansio::{Frame, HEADER_MAX};
 
 use super::target::{self, parameter};
 use super::{Channels, for_any_origin, from_client, lines_response, start_session, stream_head};
@@ -58,6 +58,10 @@ impl Channels {
         }
         let caller = from_client(target::caller(head, "".into())?, request.client);
         let header = self.feed_header(request, caller, list, (last, cursor.transpose()?))?;
+        // A single name must fit into the frames of peers.
+        if header.payload.len() > HEADER_MAX {
+            return Err(Response::text(400, TOO_LONG));
+        }
         start_session(accepted)?;
         let response = stream_head(&response, head);
         let (follows, is_chunked) = (
@@ -78,8 +82,8 @@ impl Channels {
     ) -> Result<Frame, Response> {
         (caller.user, caller.feed) = (None, Some(list.clone())); // A feed takes no name.
         let reader = self.identify(request.client, caller, Rights::Read)?;
-        let header = feed::compose_header((&reader.uid, reader.key.as_ref()), &list, last, cursor);
-        header.ok_or_else(|| Response::text(400, TOO_LONG))
+        let identity = (&*reader.uid, reader.key.as_ref());
+        Ok(feed::compose_header(identity, &list, last, cursor))
     }
 }
 

@@ -252,11 +252,7 @@ fn parse_topics(text: &str) -> Result<List, Error> {
     let text = percent_decode_str(text).decode_utf8_lossy();
     let topics = text.split(',').map(|it| parse_topic(it).map(Pattern::One));
     let list = List::new(topics.collect::<Result<_, _>>()?);
-    // The list has to fit into the header of a feed.
-    let too_many =
-        "Subscribe to at most 64 topics at once, with at most 3,600 characters together.";
-    let list = list.ok().filter(|_| text.len() <= 3600);
-    list.ok_or_else(|| Error::Own(40009, too_many.into()))
+    list.map_err(|_| Error::Own(40009, "Subscribe to at most 64 topics at once.".into()))
 }
 
 fn json_response(value: &Value) -> Response {

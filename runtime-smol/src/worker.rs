@@ -92,9 +92,13 @@ impl Worker {
     /// Starts the task of a session with another server.
     pub(crate) fn open(self: &Rc<Self>, arrival: Arrival) {
         let worker = self.clone();
-        let register = |_, stream, place| self.reactor.register(stream, Some(place));
+        let register = |_, stream, place| self.reactor.register(stream, place);
         let conn = arrival.open(&mut self.io.connections(), register);
-        let task = async move { worker.io.run_session(conn).await };
+        let task = async move {
+            worker.io.run_session(conn).await;
+            let release = |socket| worker.reactor.release(socket);
+            worker.io.connections().hand_back(release);
+        };
         self.executor.spawn(task).detach();
     }
 

@@ -216,7 +216,7 @@ impl Thread {
                     opened: Opened::new(role, accepted.source(), rest),
                     stream: accepted.stream,
                     tls,
-                    place: accepted.place,
+                    place: Some(accepted.place),
                 });
                 self.sessions.send(Message::Session(arrival));
             }

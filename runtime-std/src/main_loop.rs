@@ -19,7 +19,7 @@ use mles_server::{Arrival, Driver, Inbox};
 pub(crate) struct MainLoop {
     poll: Poll,
     pub(crate) inbox: Inbox,
-    connections: Connections<TcpSocket<Place>>,
+    connections: Connections<TcpSocket<Option<Place>>>,
     admission: Arc<Admission>,
 }
 
@@ -27,7 +27,7 @@ impl MainLoop {
     /// # Errors
     /// The system has no file descriptors left.
     pub(crate) fn new(
-        connections: Connections<TcpSocket<Place>>,
+        connections: Connections<TcpSocket<Option<Place>>>,
         admission: Arc<Admission>,
     ) -> io::Result<Self> {
         let (poll, inbox) = (Poll::new()?, Inbox::default());
@@ -72,6 +72,8 @@ impl MainLoop {
             for conn in queue.drain(..) {
                 self.connections.run(conn);
             }
+            self.connections
+                .hand_back(|socket| socket.release(self.poll.registry()));
 
             self.connections.take(&mut batch);
             let now = clock.now();

@@ -4,7 +4,7 @@
 //! members. Its frames become lines on their way to the socket, piece by piece: a large message needs no more memory than
 //! a small one.
 
-use std::io;
+use std::{fmt, io};
 
 use mles_sansio::envelope::{self, ENVELOPE_MAX, Enveloped};
 use mles_sansio::header::{WATCHER_MARK, announces};
@@ -14,6 +14,7 @@ use mles_sansio::{ConnId, Ending, Event, Frame, HEADER_MAX, Kind, Name};
 use crate::byte_queue::ByteQueue;
 use crate::json::line::{Content, Layout, Line, write_payload};
 use crate::outbound::FrameSink;
+use crate::transport::Tls;
 
 mod feed;
 mod shared_lines;
@@ -45,6 +46,16 @@ pub struct Reader {
     /// Whether the node waits for a pong.
     was_pinged: bool,
     unsent: ByteQueue,
+    pub(crate) next_request: Option<NextRequest>,
+}
+
+/// Takes the connection back after a complete response.
+pub(crate) struct NextRequest(pub(crate) Box<dyn FnOnce(Tls) + Send>);
+
+impl fmt::Debug for NextRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NextRequest").finish_non_exhaustive()
+    }
 }
 
 /// What the client gets for each message.
@@ -91,12 +102,29 @@ impl Reader {
             has_gap: false,
             was_pinged: false,
             unsent,
+            next_request: None,
         }
     }
 
     /// Marks the next message as one that follows a gap.
     pub fn report_gap(&mut self) {
         self.has_gap = true;
+    }
+
+    /// Whether the response ends by itself, in a way that allows a further request.
+    #[must_use]
+    pub fn has_last_chunk(&self) -> bool {
+        self.is_chunked && !self.follows
+    }
+
+    /// Leaves the connection open after a complete response, and passes it to `serve`.
+    pub fn keep_alive(&mut self, serve: impl FnOnce(Tls) + Send + 'static) {
+        self.next_request = Some(NextRequest(Box::new(serve)));
+    }
+
+    /// Whether the socket has taken the whole response, and is ready for the next request.
+    pub(crate) fn is_reusable(&self) -> bool {
+        self.stage == Stage::Reported && self.next_request.is_some()
     }
 
     /// The output for frames, which writes lines to `socket`.

@@ -7,7 +7,7 @@ use mles_sansio::{ConnId, Event, Source};
 use crate::batch::{EVENT_COST, SHARE};
 use crate::inbound::{Inbound, Phase, ReadSummary};
 use crate::outbound::{FrameSink, Outbound, Written};
-use crate::reader::Reader;
+use crate::reader::{NextRequest, Reader};
 use crate::tls_batch::TlsBatch;
 use crate::transport::{Socket, Transport};
 
@@ -86,6 +86,15 @@ impl<S: Socket> Session<S> {
     ) -> ReadOutcome {
         let before = events.len();
         let mut outcome = ReadOutcome::default();
+        // What arrives during such a response is the next request.
+        let is_kept_alive = self
+            .reader
+            .as_ref()
+            .is_some_and(|it| it.next_request.is_some());
+        if is_kept_alive && self.inbound.phase() != Phase::Closing {
+            return outcome;
+        }
+
         let seen = &mut outcome.seen;
         let mut bytes = 0;
         loop {
@@ -212,6 +221,18 @@ impl<S: Socket> Session<S> {
             // A failure also ends the connection.
             Ok(()) | Err(_) => self.shut_sent = true,
         }
+    }
+
+    /// See [`Reader::is_reusable`].
+    pub(crate) fn is_reusable(&self) -> bool {
+        !self.close_sent && self.reader.as_ref().is_some_and(|it| it.is_reusable())
+    }
+
+    /// The connection and its new owner, if it is reusable.
+    pub(crate) fn into_reusable(self) -> Option<(Transport<S>, NextRequest)> {
+        let is_reusable = self.is_reusable();
+        let next_request = self.reader?.next_request.filter(|_| is_reusable)?;
+        Some((self.transport, next_request))
     }
 
     /// Whether the connection is lost or may be closed.

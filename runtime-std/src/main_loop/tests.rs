@@ -57,7 +57,7 @@ fn connection(admission: &Arc<Admission>) -> (Message, TcpStream) {
             source: Source::default(),
             rest: Vec::new(),
         },
-        place: accepted.place,
+        place: Some(accepted.place),
     };
     (Message::Session(Box::new(arrival)), client)
 }

@@ -197,7 +197,9 @@ impl Server {
 
     /// Its answer to a request for this path, over TLS.
     pub fn get(&self, path: &str) -> Response {
-        self.request(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n"))
+        self.request(format!(
+            "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+        ))
     }
 
     /// Where it serves metrics.

@@ -13,6 +13,7 @@ mod feeds;
 mod load;
 mod manual;
 mod mistakes;
+mod polls;
 mod publishing;
 mod senders;
 

@@ -74,6 +74,17 @@ impl Accepted {
         })
     }
 
+    /// Makes the connection pending again after its session. Returns whether the limits allow that.
+    pub fn end_session(&self) -> bool {
+        let (admission, id) = (&self.place.admission, self.connection.get().id);
+        let mut sockets = lock(&admission.sockets);
+        let is_pending = lock(&admission.limiter).end_session(id);
+        if is_pending {
+            sockets.pending.insert(id, self.stream.clone());
+        }
+        is_pending
+    }
+
     /// The address of the client, as the node's limits need it.
     pub fn source(&self) -> Source {
         Source(self.connection.get().key())

@@ -314,6 +314,17 @@ impl Limiter {
         Ok(())
     }
 
+    /// Turns a session back into a pending connection. Returns false if that would evict another one.
+    pub fn end_session(&mut self, connection: u64) -> bool {
+        let has_room = self.pending < self.limits.filelimit;
+        let Some(known) = self.connections.get(&connection).filter(|_| has_room) else {
+            return false;
+        };
+        let (source, place) = (known.source, self.place(true));
+        self.set(connection, source, Some(place));
+        true
+    }
+
     /// Removes a connection. Does nothing if it was refused or evicted.
     pub fn closed(&mut self, connection: u64) {
         let Some(Connection { source, pending }) = self.connections.remove(&connection) else {

@@ -34,7 +34,7 @@ impl Dialer {
                     stream: Arc::new(dialed.stream),
                     tls: dialed.tls,
                     opened: dialed.opened,
-                    place: Place::dialed(&dialer.admission),
+                    place: Some(Place::dialed(&dialer.admission)),
                 })),
                 Err(event) => event.into(),
             });

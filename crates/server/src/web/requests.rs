@@ -53,7 +53,11 @@ pub(crate) enum End {
     /// The client wants to upgrade to Mles. These are the bytes from the start of that request on.
     Upgrade(Vec<u8>),
     /// The client reads a channel.
-    Session(Box<Reader>),
+    Session {
+        reader: Box<Reader>,
+        /// If a further request may follow: the bytes of it that have arrived.
+        next_request: Option<Vec<u8>>,
+    },
 }
 
 /// What a connection does.
@@ -114,6 +118,9 @@ impl Service<'_> {
         connection: &mut Connection<'_>,
         received: Vec<u8>,
     ) -> io::Result<End> {
+        if received.is_empty() {
+            (self.report)(Activity::Idle);
+        }
         let mut input = Buffered::new(connection, received);
         let mut deadline = None;
         let refusal = loop {
@@ -169,6 +176,12 @@ impl Service<'_> {
         input.read_more()
     }
 
+    fn may_keep_alive(&self, head: &Head<'_>) -> bool {
+        let is_stopping = self.admission.availability() == Availability::ShuttingDown
+            || self.admission.is_draining();
+        !is_stopping && head.keeps_alive()
+    }
+
     /// Answers one request. Returns nothing if another may follow.
     fn exchange(&self, head: &Head<'_>, input: &mut Input<'_, '_>) -> io::Result<Option<End>> {
         input.inner.set_timeout(self.timeouts.stall)?;
@@ -198,14 +211,17 @@ impl Service<'_> {
             Reply::Last(response) => (response, None, true),
             Reply::Session(reader) => {
                 self.admission.answered(200);
-                return Ok(Some(End::Session(reader)));
+                let keep = reader.has_last_chunk() && body.finish() && self.may_keep_alive(head);
+                let next_request = keep.then(|| input.rest().to_vec());
+                return Ok(Some(End::Session {
+                    reader,
+                    next_request,
+                }));
             }
         };
         self.admission.answered(response.status);
         let is_complete = body.finish();
-        let is_stopping = self.admission.availability() == Availability::ShuttingDown
-            || self.admission.is_draining();
-        let keep = is_complete && !is_last && !is_stopping && head.keeps_alive();
+        let keep = is_complete && !is_last && self.may_keep_alive(head);
         (self.report)(match generated {
             Some(_) => Activity::Request,
             None => Activity::sending(&response.body),

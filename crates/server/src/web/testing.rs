@@ -79,7 +79,7 @@ pub(crate) fn serve(
     io::copy(&mut &*socket, &mut io::sink())?;
     Ok(match outcome {
         End::Upgrade(received) => Some(received),
-        End::Close | End::CloseDuringUpload | End::Session(_) => None,
+        End::Close | End::CloseDuringUpload | End::Session { .. } => None,
     })
 }
 

@@ -18,8 +18,8 @@ pub struct Arrival {
     pub tls: Tls,
     /// What the session begins with.
     pub opened: Opened,
-    /// Must last as long as the socket.
-    pub place: Place,
+    /// Must last as long as the socket. `None` if the session's reader holds it.
+    pub place: Option<Place>,
 }
 
 impl Arrival {
@@ -27,7 +27,7 @@ impl Arrival {
     pub fn open<S: Socket>(
         self,
         connections: &mut Connections<S>,
-        register: impl FnOnce(ConnId, Arc<TcpStream>, Place) -> io::Result<S>,
+        register: impl FnOnce(ConnId, Arc<TcpStream>, Option<Place>) -> io::Result<S>,
     ) -> ConnId {
         let transport = match self.opened.role {
             Role::Accepted | Role::Translated | Role::Peer(_) => Transport::accepted,

@@ -70,7 +70,20 @@ fn files_below(folder: &str) -> Vec<String> {
     names
 }
 
-/// Each file below the folder is served unchanged, except tests and files for developers.
+fn assert_lacks_only_jsdoc(served: &str, source: &str) {
+    assert_eq!(served.lines().count(), source.lines().count());
+    for (served, source) in served.lines().zip(source.lines()) {
+        let start = source.trim_start();
+        let is_jsdoc = start.starts_with("/**") || start.starts_with('*');
+        assert!(
+            served == source || served.is_empty() && is_jsdoc,
+            "{source}"
+        );
+        assert!(!served.trim_start().starts_with("* @param"), "{served}");
+    }
+}
+
+/// Each file below the folder is served, except tests and files for developers.
 #[test]
 fn serves_the_files_of_the_page() {
     for name in files_below("") {
@@ -90,7 +103,12 @@ fn serves_the_files_of_the_page() {
         if let (Some(served), Some(media_type)) = (served, media_type) {
             let line = format!("\r\nContent-Type: {media_type}\r\n");
             assert!(served.lines.ends_with(line.as_bytes()), "{name}");
-            assert_eq!(served.body, std::fs::read(&path).unwrap(), "{name}");
+            if name.contains('/') && name.ends_with(".js") {
+                let source = std::fs::read_to_string(&path).unwrap();
+                assert_lacks_only_jsdoc(str::from_utf8(&served.body).unwrap(), &source);
+            } else {
+                assert_eq!(served.body, std::fs::read(&path).unwrap(), "{name}");
+            }
         }
     }
     let served = text(answer("GET /mles/start.js?v=1 HTTP/1.1\r\nHost: a\r\n\r\n"));

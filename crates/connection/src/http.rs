@@ -25,6 +25,7 @@ pub use mles_common::http::{
     HEAD_MAX, HEADERS_MAX, NONCE, UpgradeError, UpgradeRequest, UpgradeResponse, lists,
     retry_after, values,
 };
+pub use origin::is_loopback;
 pub use refusal::Refusal;
 pub use response::{Answer, Response, STATUSES, dated, push_line, reason};
 

@@ -34,7 +34,7 @@ impl Join {
     pub fn cookie(&self, name: &str) -> Option<&str> {
         let headers = self.request.headers();
         let host = headers.get(HOST)?.to_str().ok()?;
-        let is_local = matches!(host.split(':').next(), Some("localhost" | "127.0.0.1"));
+        let is_local = mles_connection::http::is_loopback(host);
         let is_own = |origin: &HeaderValue| {
             let origin = origin.as_bytes();
             let plain = origin.strip_prefix(b"http://").filter(|_| is_local);

@@ -24,7 +24,9 @@ fn authority(url: &[u8]) -> Option<&str> {
     rest.split('/').next()
 }
 
-fn is_loopback(authority: &str) -> bool {
+/// Whether the host of an authority, such as `[::1]:3000`, is this machine.
+#[must_use]
+pub fn is_loopback(authority: &str) -> bool {
     let host = match authority.strip_prefix('[') {
         Some(rest) => rest.split(']').next(),
         None => authority.split(':').next(),

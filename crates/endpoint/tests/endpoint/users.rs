@@ -141,17 +141,19 @@ fn a_cookie_counts_only_from_the_own_origin() {
         seen.send(join).unwrap();
         ready(None)
     });
-    for (origin, expected) in [
-        ("", Some("b5=f1")),
-        ("Origin: https://X\r\n", Some("b5=f1")),
-        ("Origin: https://x.evil.example\r\n", None),
-        ("Origin: https://x:8443\r\n", None),
-        ("Origin: http://x\r\n", None),
-        ("Origin: null\r\n", None),
+    for (server, origin, expected) in [
+        ("x", "", Some("b5=f1")),
+        ("x", "Origin: https://X\r\n", Some("b5=f1")),
+        ("x", "Origin: https://x.evil.example\r\n", None),
+        ("x", "Origin: https://x:8443\r\n", None),
+        ("x", "Origin: http://x\r\n", None),
+        ("x", "Origin: null\r\n", None),
+        ("[::1]:80", "Origin: http://[::1]:80\r\n", Some("b5=f1")),
+        ("localhost:80", "Origin: http://localhost:81\r\n", None),
     ] {
-        let fields = format!("Cookie: my-session=1; session=b5=f1\r\n{origin}Host:");
+        let fields = format!("Cookie: my-session=1; session=b5=f1\r\n{origin}Host: {server}");
         let request = UPGRADE
-            .replace("Host:", &fields)
+            .replace("Host: x", &fields)
             .replace("GET / ", "GET /chat?room=7 ");
         send_header(
             &mut host,

@@ -38,6 +38,11 @@ impl Filter {
             .filter(|_| self.selects_oldest() && self.before.is_none())
     }
 
+    /// Whether it is the filter of `mles erase --rewrite-only`, which selects nothing.
+    pub(crate) fn only_rewrites(&self) -> bool {
+        self.before == Some(0)
+    }
+
     /// The latest time that it selects.
     pub(crate) fn latest(&self) -> u64 {
         let before = self.before.map(|before| before.saturating_sub(1));

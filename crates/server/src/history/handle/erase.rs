@@ -77,8 +77,8 @@ impl Eraser {
         let count = selection.count();
         let unreached = self.0.ask(|thread| unreached(thread.node()));
         let mut unreached = unreached.ok_or(STOPPING)?;
-        if filter.before == Some(0) {
-            unreached.clear(); // The command only rewrites the file.
+        if filter.only_rewrites() {
+            unreached.clear();
         }
         let mut stored = if is_complete {
             Ok(())
@@ -143,6 +143,9 @@ impl Eraser {
 
     /// Also returns whether the selection is complete. It is not while messages wait for the archive.
     fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+        if filter.only_rewrites() {
+            return Ok((Selection::default(), true));
+        }
         let (selection, is_complete) = self.search(filter)?;
         match selection.author {
             None => Ok((selection, is_complete)),

@@ -14,13 +14,13 @@ use super::tables::window::stored;
 use super::trouble::Trouble;
 use crate::history::base::selection::{Candidate, Filter};
 
-/// The rows that can be edits of a message: those that are dated later, or were archived later.
-/// After a wrong clock or a repair, only one of the two holds. If the archive lacks the message,
-/// these are all rows of the channel.
+/// The rows that can be edits of a message: those that were archived later, or are dated at most
+/// an hour earlier. A repair changes the order of arrival, and the clocks of peers can differ by
+/// an hour. If the archive lacks the message, these are all rows of the channel.
 const MESSAGE_AND_LATER: &str = "id IN (\
     WITH message AS (SELECT id, ts FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3) \
-    SELECT id FROM archived WHERE channel = ?1 AND ts >= ifnull((SELECT ts FROM message), 0) \
-    UNION ALL SELECT id FROM archived WHERE id > (SELECT id FROM message) AND +channel = ?1)";
+    SELECT id FROM archived INDEXED BY archived_by_time WHERE channel = ?1 \
+    AND (id > (SELECT id FROM message) OR ts >= ifnull((SELECT ts FROM message), 0) - 3600e6))";
 
 /// Passes at least those messages to `visit` that match the filter.
 pub(crate) fn select(
@@ -164,8 +164,8 @@ mod tests {
         // In the order of their arrival. Number 3 is the message, and number 6 is on another channel.
         let rows = "INSERT INTO kept (name, retention) VALUES ('a', 'forever'), ('b', 'forever'); \
             INSERT INTO archived (channel, ts, server, seq, uid, payload) VALUES \
-            (1, 10, 7, 1, 'ann', ''), (1, 90, 7, 2, 'ann', ''), (1, 50, 7, 3, 'ann', ''), \
-            (1, 20, 7, 4, 'ann', ''), (1, 60, 7, 5, 'ann', ''), (2, 70, 7, 6, 'ann', '')";
+            (1, 1e9, 7, 1, 'ann', ''), (1, 2e9, 7, 2, 'ann', ''), (1, 5e9, 7, 3, 'ann', ''), \
+            (1, 1e9, 7, 4, 'ann', ''), (1, 6e9, 7, 5, 'ann', ''), (2, 7e9, 7, 6, 'ann', '')";
         connection.execute_batch(rows).unwrap();
         let candidates = |number| {
             let filter = Filter {

@@ -89,7 +89,7 @@ impl Worker {
         self.executor.spawn(task).detach();
     }
 
-    /// Starts the task of a session with another server.
+    /// Starts the task of a session that another thread has opened.
     pub(crate) fn open(self: &Rc<Self>, arrival: Arrival) {
         let worker = self.clone();
         let register = |_, stream, place| self.reactor.register(stream, place);

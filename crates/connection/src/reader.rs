@@ -117,6 +117,15 @@ impl Reader {
         self.is_chunked && !self.follows
     }
 
+    /// Adds `Connection: close` to the head of the response, unless the head accepts a WebSocket.
+    pub fn announce_close(&mut self) {
+        if !self.is_websocket() {
+            let head = &mut self.unsent.bytes;
+            head.truncate(head.len() - "\r\n".len());
+            head.extend_from_slice(b"Connection: close\r\n\r\n");
+        }
+    }
+
     /// Leaves the connection open after a complete response, and passes it to `serve`.
     pub fn keep_alive(&mut self, serve: impl FnOnce(Tls) + Send + 'static) {
         self.next_request = Some(NextRequest(Box::new(serve)));

@@ -1,8 +1,9 @@
 //! Connection limits before TLS, and the choice of the connection to evict. Pure: the caller passes the time.
 //!
-//! A connection is *pending* from its admission until its WebSocket upgrade, and a *session* from then until it is
-//! closed. The runtime calls [`Limiter::admit`] after `accept`, [`Limiter::start_session`] before it answers an
-//! upgrade with 101, and [`Limiter::closed`] once for whatever it admitted.
+//! A connection is *pending* from its admission until its WebSocket upgrade, and a *session* from then on. After
+//! the response to a poll, it is pending again. The runtime calls [`Limiter::admit`] after `accept`,
+//! [`Limiter::start_session`] before it answers an upgrade with 101, and
+//! [`Limiter::closed`] once for whatever it admitted.
 //!
 //! **Memory** is bounded by [`Limits::filelimit`] and [`Limits::max_sessions`]: one entry for each open connection, at
 //! most one for each source; the rate table has a fixed size. **Time**: every call is O(log n) in the number of

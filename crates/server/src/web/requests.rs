@@ -209,9 +209,17 @@ impl Service<'_> {
             Reply::Response(response) => (response, None, false),
             Reply::Generated(response, body) => (response, Some(body), false),
             Reply::Last(response) => (response, None, true),
-            Reply::Session(reader) => {
+            Reply::Session(mut reader) => {
                 self.admission.answered(200);
-                let keep = reader.has_last_chunk() && body.finish() && self.may_keep_alive(head);
+                // Idle pollers must leave places for new connections.
+                let has_room = self.admission.pending() <= self.admission.limits.filelimit / 2;
+                let keep = has_room
+                    && reader.has_last_chunk()
+                    && body.finish()
+                    && self.may_keep_alive(head);
+                if !keep {
+                    reader.announce_close();
+                }
                 let next_request = keep.then(|| input.rest().to_vec());
                 return Ok(Some(End::Session {
                     reader,

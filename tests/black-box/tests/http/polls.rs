@@ -10,6 +10,7 @@ suite! {
     one_connection_serves_many_polls,
     a_request_during_a_response_is_answered_after_it,
     a_client_can_ask_for_the_end_of_the_connection,
+    idle_connections_leave_room_for_new_ones,
 }
 
 /// Reads the rest of a response, and returns its number of lines.
@@ -57,4 +58,15 @@ fn a_client_can_ask_for_the_end_of_the_connection(binary: &Binary) {
     let mut body = String::new();
     stream.read_to_string(&mut body).unwrap();
     assert_eq!(body, "0\r\n\r\n");
+}
+
+fn idle_connections_leave_room_for_new_ones(binary: &Binary) {
+    let server = Server::start(binary, "--max-pending-connections 8");
+    let mut idle = Vec::from_iter((0..5).map(|_| server.tls()));
+    for stream in &mut idle {
+        assert_eq!(ask(stream, "POST /mles/c", "", b"hello").status, 200);
+    }
+
+    let head = ask(&mut server.tls(), "GET /mles/c/messages", "", b"");
+    assert_eq!(head.field("Connection"), Some("close"));
 }

@@ -63,11 +63,11 @@ impl Channels {
             return Err(Response::text(400, TOO_LONG));
         }
         start_session(accepted)?;
+        let response = stream_head(&response, head);
         let (follows, is_chunked) = (
             has_body && target::follows(head),
             has_body && head.is_http11(),
         );
-        let response = stream_head(&response, head, follows);
         let reader = Reader::of_feed(header, response, follows, is_chunked);
         Ok(Reply::Session(Box::new(reader)))
     }

@@ -33,12 +33,12 @@ impl Channels {
         accepted: &Accepted,
     ) -> Result<Reply, Error> {
         let head = request.head;
-        let (events, start) = Events::of(head, topics.to_string(), event::origin(request))?;
         let response = match is_websocket {
             true if !head.is_upgrade() => return Err(NO_UPGRADE),
             true => http::accept_plain_websocket(head).map_err(refused)?,
-            false => stream_head(&for_any_origin(lines_response()), head, !events.is_poll),
+            false => stream_head(&for_any_origin(lines_response()), head),
         };
+        let (events, start) = Events::of(head, topics.to_string(), event::origin(request))?;
         let header = self.feed_header(request, caller(request, "".into())?, topics, start)?;
         start_session(accepted)?;
         let reader = Reader::of_feed(header, response, !events.is_poll, head.is_http11());

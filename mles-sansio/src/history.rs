@@ -213,8 +213,6 @@ pub enum Input {
     TrustClock {
         /// The latest archived date that is not ahead of the clock, or 0. Corrected dates follow it.
         floor: u64,
-        /// The latest archived date that is at most an hour ahead, and so stays. `u64::MAX` if unknown.
-        kept: u64,
     },
     /// The answer to [`Output::Commit`].
     Committed {

@@ -308,7 +308,7 @@ impl ServerStep {
                     )));
                 }
             }
-            Self::TrustClock => runtime.handle(history::Input::TrustClock { floor: 0, kept: 0 }),
+            Self::TrustClock => runtime.handle(history::Input::TrustClock { floor: 0 }),
             Self::Repair => {
                 runtime.handle(history::Input::Repair);
                 runtime.handle(history::Input::Offer(NAMES[0].into()));

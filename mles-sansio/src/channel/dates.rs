@@ -30,6 +30,8 @@ impl Scope {
 pub struct DateCorrection {
     /// The channels of the messages.
     pub scope: Scope,
+    /// The clock at the time of the correction.
+    pub now: u64,
     /// Later dates are wrong.
     pub latest_right: u64,
     /// How far the latest message was ahead of the clock. All wrong dates become earlier by this.
@@ -58,6 +60,7 @@ impl Channel {
         let floor = dates.take_while(|ts| *ts <= latest_right).last();
         DateCorrection {
             scope: Scope::Channel(self.name.clone()),
+            now: now.unix,
             latest_right,
             ahead: self.last_ts.saturating_sub(now.unix),
             floor: floor.unwrap_or(0),

@@ -29,7 +29,7 @@ fn a_clock_that_is_behind_needs_the_operator() {
     let mut server = trusting(START + DAY);
     assert!(server.post("m1")[0].ts >= START + DAY);
     assert!(server.world.node.clock_lag(server.world.now) > Some(23 * HOUR));
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
     assert_eq!(server.post("m2")[0].ts, server.world.now.unix);
     assert_eq!(server.window(), "m1 m2");
@@ -159,7 +159,7 @@ fn after_two_clock_errors() -> Server {
 #[test]
 fn the_operator_moves_no_message_before_the_run_that_accepted_it() {
     let mut server = after_two_clock_errors();
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     assert_eq!(server.world.node.clock_lag(server.world.now), None);
     assert_eq!(server.replay(json!({"start": START})), "answer+gap m1 m2");
 }
@@ -185,7 +185,7 @@ fn a_peers_old_message_keeps_its_age_if_the_error_was_constant() {
     let peer = server.joined_link(A);
     server.forward(peer, &record(A, 1, 23 * DAY));
     server.world.now.unix -= 30 * DAY;
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     let mut replay = |days| server.replay(json!({"start": START - days * DAY}));
     assert_eq!([replay(8), replay(6)], ["answer+gap a1", "answer+gap"]);
 }
@@ -228,7 +228,7 @@ fn a_clock_that_has_just_started_changes_no_date() {
 fn the_stored_lead_keeps_the_age_of_a_message_from_an_earlier_run() {
     let mut server = after_a_jump_in_an_earlier_run();
     server.world.advance(5 * HOUR);
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     let corrected = correction(&server).unwrap().apply(START + DAY + 7);
     assert_eq!(corrected, START + 7);
 }
@@ -291,10 +291,7 @@ fn after_a_correction_a_later_key_reads_only_new_messages() {
     let mut server = after_a_jump_in_an_earlier_run();
     invite_guest(&mut server, START + 8);
     // This floor makes the corrected date too late.
-    server.step(Input::TrustClock {
-        floor: START + 9,
-        kept: 0,
-    });
+    server.step(Input::TrustClock { floor: START + 9 });
     server.world.advance(HOUR + HOUR / 60);
     server.post("m1");
     assert_eq!(count_for_guest(&server), 1);
@@ -310,23 +307,24 @@ fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
     server.step(Input::RestoreTime { trusted, newest: 0 });
     invite_guest(&mut server, START + 2_000_000);
 
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     assert!(correction(&server).is_some());
     assert_eq!(count_for_guest(&server), 0);
 }
 
 /// V4.5, V8.4
 #[test]
-fn after_a_correction_only_the_remaining_dates_stay_hidden() {
-    for (kept, expected) in [(0, 1), (START + DAY / 24, 0), (u64::MAX, 0)] {
-        let mut server = after_a_jump_in_an_earlier_run();
-        invite_guest(&mut server, START + 2_000_000);
-        server.world.advance(Duration::from_secs(60));
-        server.step(Input::TrustClock { floor: 0, kept });
-        server.world.advance(Duration::from_secs(1));
-        server.post("m1");
-        assert_eq!(count_for_guest(&server), expected, "{kept}");
-    }
+fn after_a_correction_no_doubted_date_stays_ahead_to_hide_new_messages() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    invite_guest(&mut server, START + 2_000_000);
+    server.world.advance(Duration::from_secs(60));
+    server.step(Input::TrustClock { floor: 0 });
+    let (now, correction) = (server.world.now.unix, correction(&server).unwrap());
+    assert!(correction.apply(now + DAY / 48) <= now);
+
+    server.world.advance(Duration::from_secs(1));
+    server.post("m1");
+    assert_eq!(count_for_guest(&server), 1);
 }
 
 /// V4.5, V8.3: the clock was wrong from the first run on, so the trusted time is wrong too.
@@ -351,7 +349,7 @@ fn a_wrong_trusted_time_reveals_nothing_to_a_later_key() {
     let window = run_up.node.window(run_up.now, &caller("guest"));
     assert_eq!(window.unwrap().messages.len(), 0);
 
-    server.step(Input::TrustClock { floor: 0, kept: 0 });
+    server.step(Input::TrustClock { floor: 0 });
     assert!(correction(&server).is_some());
     assert_eq!(count_for_guest(&server), 0);
 }

@@ -117,6 +117,7 @@ fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             latest_right,
             ahead,
             floor,
+            ..
         }) => {
             let fields = json!({"latest_right": latest_right, "ahead": ahead, "floor": floor});
             write(runtime, "correct_dates", json!(*channel), fields)

@@ -22,6 +22,13 @@ fn simulate_one(seed: u64) {
     simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
 }
 
+/// V8.3: each plan has two jumps of the clock and two crashes.
+#[test]
+fn a_guest_gets_live_messages_after_doubted_dates_are_corrected() {
+    simulate_one(241);
+    simulate_one(1_799_180_003_351);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

@@ -22,9 +22,6 @@ pub(crate) mod submission;
 /// If the server has a history file, the receiver gets a signal when a change is stored there.
 pub(crate) type Commit = Option<Receiver<()>>;
 
-/// A correction leaves the dates that are at most an hour ahead. It happens a moment after the query. In microseconds.
-const KEPT_AHEAD: u64 = 3_660_000_000;
-
 /// A handle to the node's history and to its file.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
@@ -60,16 +57,10 @@ impl History {
 
     /// The input with which the operator confirms the clock. It reads the archive.
     pub(crate) fn confirmation(&self) -> Input {
-        let now = self.machine.unix();
-        let latest = |limit| match &self.file {
-            Some((_, reader)) => reader.latest_date(limit).ok(),
-            None => Some(0),
-        };
-        // Another server's archive can have any dates.
-        let kept = latest(now + KEPT_AHEAD).filter(|_| self.remote.is_none());
+        let file = self.file.as_ref();
+        let latest = file.and_then(|(_, reader)| reader.latest_date(self.machine.unix()).ok());
         Input::TrustClock {
-            floor: latest(now).unwrap_or(0),
-            kept: kept.unwrap_or(u64::MAX),
+            floor: latest.unwrap_or(0),
         }
     }
 

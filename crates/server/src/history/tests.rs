@@ -230,6 +230,7 @@ fn dates_are_corrected_in_the_file() {
     let (mut room, other) = (host.history("room"), host.history("other"));
     let correction = DateCorrection {
         scope: mles_sansio::Scope::Channel("room".into()),
+        now: room[2].ts - HOUR,
         latest_right: room[2].ts,
         ahead: room[4].ts - room[2].ts + HOUR,
         floor: room[1].ts - HOUR,
@@ -263,6 +264,7 @@ fn a_file_that_is_opened_later_gets_corrected_dates() {
     drop(connection);
     host.recorder.correct_dates(&[DateCorrection {
         scope: mles_sansio::Scope::Channel("room".into()),
+        now: history[5].ts,
         latest_right: history[5].ts + HOUR,
         ahead: wrong,
         floor: 0,

@@ -106,12 +106,12 @@ impl Node {
                     .restore(self.cx.now, trusted, newest);
                 self.hide_doubted_dates();
             }
-            Input::TrustClock { floor, kept } => {
+            Input::TrustClock { floor } => {
                 self.cx.trust_clock();
                 if let Some(calendar) = &mut self.cx.calendar {
                     calendar.floor = floor;
                 }
-                self.check_dates_with(kept);
+                self.check_dates();
             }
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)

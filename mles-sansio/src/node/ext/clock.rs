@@ -47,12 +47,6 @@ impl Node {
     /// Call it before an input that can depend on dates.
     #[inline]
     pub(super) fn check_dates(&mut self) {
-        self.check_dates_with(u64::MAX);
-    }
-
-    /// `kept` is the latest archived date that a correction would leave as it is.
-    #[inline]
-    pub(super) fn check_dates_with(&mut self, kept: u64) {
         let cx = &mut self.cx;
         let Some(calendar) = &mut cx.calendar else {
             return;
@@ -71,7 +65,7 @@ impl Node {
 
         if is_wrong {
             let is_exact = latest - cx.now.unix <= least_error.saturating_add(DRIFT_MAX);
-            self.correct_all_dates(latest, floor, kept, is_exact); // V8.3
+            self.correct_all_dates(latest, floor, is_exact); // V8.3
         }
         self.hide_doubted_dates();
     }
@@ -91,7 +85,7 @@ impl Node {
     }
 
     #[cold]
-    fn correct_all_dates(&mut self, latest: u64, floor: u64, kept: u64, is_exact: bool) {
+    fn correct_all_dates(&mut self, latest: u64, floor: u64, is_exact: bool) {
         let cx = &mut self.cx;
         let latest_right = cx.now.unix + AHEAD_MAX;
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
@@ -116,19 +110,26 @@ impl Node {
         floor = forgotten
             .filter_map(|(_, mark)| date_of_loss(mark))
             .fold(floor, u64::max);
+        let floor = latest_right.min(floor + 1);
+
+        // New messages would stay hidden until the clock has passed every doubted date, so none may stay ahead.
+        let settled = floor.max(now);
+        let doubted_until = cx
+            .calendar
+            .as_mut()
+            .and_then(|it| it.shorten_doubt(settled));
         let correction = DateCorrection {
             scope: Scope::All,
-            latest_right,
+            now,
+            latest_right: doubted_until.map_or(latest_right, |_| settled),
             ahead: latest - now,
-            floor: latest_right.min(floor + 1),
+            floor,
         };
         for group in groups {
             self.peering.links.correct_dates(cx, group, &correction);
         }
         cx.channels.correct_own_dates(&correction);
         self.sessions.correct_dates(&correction, cx.now.unix);
-        let latest = kept.clamp(now, latest_right).max(correction.floor);
-        let doubted_until = cx.calendar.as_mut().and_then(|it| it.shorten_doubt(latest));
         cx.out.emit(Output::CorrectDates(correction));
         // A key that can't read the doubted dates starts after them, and has to learn of its loss too.
         if let Some(ts) = doubted_until.or((!is_exact).then_some(now)) {

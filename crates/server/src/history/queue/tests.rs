@@ -97,6 +97,7 @@ fn a_list_starts_over_when_dates_are_corrected() {
     }
     let correction = DateCorrection {
         scope: mles_sansio::Scope::Channel("room".into()),
+        now: 0,
         latest_right: 1,
         ahead: 1,
         floor: 1,

@@ -165,9 +165,10 @@ impl Writer {
         }
         if self.database.is_none() {
             // Another server may have added messages since. A clock that is behind must not make right dates wrong.
-            let latest_right = self.queue.machine.unix() + HOUR;
+            let now = self.queue.machine.unix();
             for correction in &mut self.pending.changes.corrections {
-                correction.latest_right = latest_right.max(correction.latest_right);
+                correction.now = now.max(correction.now);
+                correction.latest_right = (now + HOUR).max(correction.latest_right);
             }
             self.care.standby = None;
             closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;

@@ -122,8 +122,13 @@ fn correct(
     column: &str,
     rows: &str,
 ) -> Result<(), Trouble> {
-    let [ahead, latest, floor] =
-        [correction.ahead, correction.latest_right, correction.floor].map(|micros| micros as i64);
+    let [ahead, latest, floor, now] = [
+        correction.ahead,
+        correction.latest_right,
+        correction.floor,
+        correction.now,
+    ]
+    .map(|micros| micros as i64);
     let stamp = match table {
         "entry" | "archived" => format!(
             "stamp = ifnull(stamp, iif(ts < {}, ts, NULL)),",
@@ -132,12 +137,12 @@ fn correct(
         _ => String::new(),
     };
     let update = format!(
-        "UPDATE {table} SET {stamp} {column} = max(min({column} - ?1, ?2 - {HOUR}), ?3) WHERE {column} > ?2 AND {rows}"
+        "UPDATE {table} SET {stamp} {column} = max(min({column} - ?1, ?5), ?3) WHERE {column} > ?2 AND {rows}"
     );
     let channel = match &correction.scope {
         Scope::All => "",
         Scope::Channel(name) => name,
     };
-    connection.execute(&update, params![ahead, latest, floor, channel])?;
+    connection.execute(&update, params![ahead, latest, floor, channel, now])?;
     Ok(())
 }

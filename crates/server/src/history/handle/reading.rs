@@ -1,5 +1,6 @@
 //! Gives a request its view of a channel, and deletes for it (spec: V6).
 
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
@@ -145,21 +146,22 @@ impl Reading<'_> {
     /// because pages would skip or repeat messages (V6.1).
     pub(crate) fn page(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, Unavailable> {
         if let Some(latest_settled) = self.latest_settled
-            && self.newest_date()? > Some(latest_settled)
+            && self.has_archived_after(latest_settled)?
         {
             return Err(awaits_correction());
         }
         self.view.page_within(request, limit)
     }
 
-    fn newest_date(&self) -> Result<Option<u64>, Unavailable> {
-        let newest = self.view.page(PageRequest {
-            before: Position::END,
-            last: 1,
-            stubs: None,
-            search: None,
-        })?;
-        Ok(newest.messages.last().map(|message| message.record.ts))
+    fn has_archived_after(&self, date: u64) -> Result<bool, Unavailable> {
+        let mut is_found = false;
+        if let Some(archive) = &self.view.archive {
+            archive.scan_back(Position::END, date.saturating_add(1), &mut |_| {
+                is_found = true;
+                ControlFlow::Break(())
+            })?;
+        }
+        Ok(is_found)
     }
 
     /// Loads the payloads of a page that the archive stores apart.

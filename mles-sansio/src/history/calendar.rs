@@ -112,7 +112,12 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// `newest` is the latest stored date.
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        // A file is read again after a rolling update, and the clock may just have been set.
+        if self.started.is_some() {
+            self.observe(now);
+        }
         self.started.get_or_insert(now);
+
         // A jump of the clock in this run explains the dates up to `latest`.
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
@@ -413,6 +418,19 @@ mod tests {
         let mut calendar = Calendar::default();
         calendar.restore(at(0, 600), Some(stored), until);
         assert_eq!(calendar.shorten_doubt(NOON + HOUR), Some(NOON + HOUR + 1));
+    }
+
+    /// V8.3
+    #[test]
+    fn a_clock_that_is_set_just_before_a_second_reading_confirms_the_dates() {
+        let newest = NOON + 3 * HOUR;
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 0), Some(TrustedTime::at(newest)), newest);
+        assert!(calendar.doubted_dates().is_some());
+
+        calendar.restore(at(0, 3), Some(TrustedTime::at(newest)), newest);
+        calendar.observe(at(0, 3));
+        assert_eq!(calendar.doubted_dates(), None);
     }
 
     /// V8.1

@@ -18,17 +18,21 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use socket2::SockRef;
 
-/// The system takes no further data for a socket while this many bytes are unsent. The rest waits
-/// in the server, where `memory` limits it. Bytes in flight don't count, so a long line stays fast.
-#[cfg(any(target_os = "linux", target_os = "android"))]
-const UNSENT_MAX: u32 = 128 << 10;
-
-/// Sets TCP_NODELAY and TCP_NOTSENT_LOWAT on an accepted socket.
-pub fn prepare(socket: SockRef<'_>) {
+/// Sets TCP_NOTSENT_LOWAT: the system takes no further data while 128 KiB are unsent. The rest
+/// waits in the server, which can count it. Bytes in flight don't count, so a long line stays fast.
+#[cfg_attr(
+    not(any(target_os = "linux", target_os = "android")),
+    expect(unused_variables, reason = "only Linux has it")
+)]
+pub fn limit_unsent(socket: SockRef<'_>) {
     #[cfg(any(target_os = "linux", target_os = "android"))]
-    if let Err(error) = socket.set_tcp_notsent_lowat(UNSENT_MAX) {
+    if let Err(error) = socket.set_tcp_notsent_lowat(128 << 10) {
         tracing::debug!("TCP_NOTSENT_LOWAT: {error}");
     }
+}
+
+/// Sets TCP_NODELAY on an accepted socket.
+pub fn prepare(socket: SockRef<'_>) {
     if let Err(error) = socket.set_tcp_nodelay(true) {
         tracing::debug!("TCP_NODELAY: {error}");
     }

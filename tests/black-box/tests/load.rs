@@ -11,6 +11,7 @@ suite! {
     #[ignore = "slow: run by .ci/run deep"]
     a_thousand_reconnects,
     a_client_with_nagles_algorithm,
+    a_memory_limit_leaves_room_for_a_burst,
 }
 
 fn a_hundred_members(binary: &Binary) {
@@ -102,4 +103,17 @@ fn a_client_with_nagles_algorithm(binary: &Binary) {
         }
         assert!(Instant::now() < until, "{least:?}");
     }
+}
+
+/// The kernel then buffers little, so the outbox has to hold what a reader misses during a pause.
+fn a_memory_limit_leaves_room_for_a_burst(binary: &Binary) {
+    let server = Server::start(binary, "--memory 512MiB");
+    let mut sender = server.join("sender", "burst");
+    let mut reader = server.join_narrow("reader", "burst");
+    reader.recv_until_settled();
+    let burst = || (0..3000).map(|number| format!("{number:1000}"));
+
+    sender.send_all(burst());
+    sender.recv_until_settled();
+    reader.expect(burst());
 }

@@ -44,6 +44,9 @@ impl Accepted {
         has_tls: bool,
     ) -> Option<Self> {
         accept::prepare(SockRef::from(&stream));
+        if admission.limits_unsent {
+            accept::limit_unsent(SockRef::from(&stream));
+        }
         let stream = Arc::new(stream);
         // Locked first, so that another thread that evicts this connection finds it.
         let mut sockets = lock(&admission.sockets);

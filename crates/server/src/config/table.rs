@@ -249,7 +249,8 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
 
         /// Maximum amount of data that the server queues for a slow client. Above this limit, the server marks the
         /// session as lagging and queues no more messages for it. The server closes the session when the client starts
-        /// reading again. An empty outbox always accepts one message of any size.
+        /// reading again. An empty outbox always accepts one message of any size. With `memory`, the kernel buffers
+        /// little, and the default is up to 5MiB.
         "outbox": Number(Bytes, 4 * KIB..=GIB), default: "1MiB";
 
         /// Time limit for a client to read the history after it joins.
@@ -274,7 +275,7 @@ pub(crate) const SECTIONS: &[(&str, &[Setting])] = sections! {
     }
     "Limits" {
         /// Maximum memory of the server. The buffers for clients follow from it. At the limit, the server slows or
-        /// refuses the clients that cause the load. The defaults of `max-message`, `history-bytes`, `outbox`,
+        /// refuses the clients that cause the load. The defaults of `max-message`, `history-bytes`,
         /// `max-sessions`, `max-pending-connections`, `threads` and `compression-cache` shrink to fit. If the values
         /// that you give do not fit, the server does not start.
         "memory": Number(Bytes, MEMORY_MIN..=1024 * GIB), example: &["1GiB"];

@@ -111,7 +111,9 @@ impl Startup {
             rate_limit: settings.rate_limit,
         };
         let proxies = Proxies::new(settings.behind_proxy.trusted.clone());
-        let admission = Admission::new(limits, settings.io_threads(), health).with_proxies(proxies);
+        let mut admission =
+            Admission::new(limits, settings.io_threads(), health).with_proxies(proxies);
+        admission.limits_unsent = settings.memory.is_some();
         Ok(Self {
             settings: Arc::new(settings),
             admission: Arc::new(admission),

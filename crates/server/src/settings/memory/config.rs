@@ -13,6 +13,10 @@ use crate::config::table;
 use crate::config::table::THREADS_MAX;
 use crate::settings::Settings;
 
+/// With a memory limit, the kernel buffers little for a socket. The outbox then also takes the
+/// 4 MiB of a burst that Linux would hold.
+const OUTBOX_MAX: u64 = 5 * MIB;
+
 /// The settings that take memory.
 const KEYS: [&str; 8] = [
     "max-message",
@@ -57,7 +61,7 @@ impl Check {
         let share = demand.share_of(memory).min(SHARE_MAX.max(least_share));
         let message = share - share % if share < MIB { 256 * KIB } else { MIB };
         self.set_default("max-message", show_size(capped("max-message", message)));
-        self.set_default("outbox", show_size(capped("outbox", message)));
+        self.set_default("outbox", show_size(message.min(OUTBOX_MAX)));
         self.set_default("history-bytes", show_size(demand.history));
         self.set_default("compression-cache", (demand.cache / MIB).to_string());
         self.set_default("max-sessions", demand.sessions.to_string());

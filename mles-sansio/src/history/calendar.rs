@@ -112,6 +112,7 @@ pub(crate) struct Calendar {
 impl Calendar {
     /// `newest` is the latest stored date.
     pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        self.doubted = self.doubted.or(stored.and_then(|stored| stored.doubted));
         // A file is read again after a rolling update, and the clock may just have been set.
         if self.started.is_some() {
             self.observe(now);
@@ -123,7 +124,6 @@ impl Calendar {
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
         self.shown = self.shown.max(now.unix);
-        self.doubted = self.doubted.or(stored.and_then(|stored| stored.doubted));
         if let Some(stored) = stored.filter(|_| is_unexplained)
             && newest > stored.date.saturating_add(AHEAD_MAX)
         {
@@ -310,14 +310,16 @@ impl Calendar {
         self.has_corrected = true;
     }
 
+    /// Whether dates later than this one are doubted, by this run or by an earlier one.
+    pub(crate) fn doubts_after(&self, date: u64) -> bool {
+        let is_in_doubt = self.doubt.is_some() || self.unplaced.is_some();
+        is_in_doubt || self.doubted.is_some_and(|dates| dates.until > date)
+    }
+
     /// After a correction, no message is dated later than `latest`. A corrected date is only an
     /// estimate, so the dates up to there stay doubted. Returns their new end, if there was a doubt.
     pub(crate) fn shorten_doubt(&mut self, latest: u64) -> Option<u64> {
-        let is_in_doubt = self.doubt.is_some() || self.unplaced.is_some();
-        // An earlier run may have left dates in doubt that this correction has moved.
-        let dates = self
-            .doubted_dates()
-            .filter(|dates| is_in_doubt || dates.until > latest)?;
+        let dates = self.doubted_dates().filter(|_| self.doubts_after(latest))?;
         let until = latest.saturating_add(1);
         self.doubted = Some(DoubtedDates { until, ..dates });
         (self.doubt, self.unplaced, self.stored_at) = (None, None, None);

@@ -31,7 +31,7 @@ pub(crate) fn trust(
     let is_changed = reading.lag_seconds.is_some();
     let text = match is_changed {
         true => {
-            "The server now trusts its clock, and has redated any messages that were more than an hour ahead."
+            "The server now trusts its clock, and has redated the messages that were ahead of it."
         }
         false => "Nothing was changed, because the server does not doubt its clock.",
     };

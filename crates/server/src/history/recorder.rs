@@ -282,8 +282,8 @@ impl Recorder {
             let hours = correction.ahead / HOUR;
             if correction.scope == Scope::All {
                 tracing::warn!(
-                    "the clock of this machine was wrong, by up to {hours} h: on all channels, corrected any dates that \
-                     were more than an hour ahead; check how this machine gets its time"
+                    "the clock of this machine was wrong, by up to {hours} h: on all channels, corrected the dates that \
+                     were ahead; check how this machine gets its time"
                 );
                 continue;
             }

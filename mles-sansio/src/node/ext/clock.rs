@@ -87,13 +87,22 @@ impl Node {
     #[cold]
     fn correct_all_dates(&mut self, latest: u64, floor: u64, is_exact: bool) {
         let cx = &mut self.cx;
-        let latest_right = cx.now.unix + AHEAD_MAX;
-        // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let now = cx.now.unix;
-        let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
         let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
-        let newest_right = newest_right.filter(|date| *date <= latest_right);
+        let newest_right = newest_right.filter(|date| *date <= now + AHEAD_MAX);
+
+        // A doubted date that stayed ahead would hide new messages from keys with a *from* time.
+        // The correction does not reach another server's archive, so there such dates have to stay.
+        let is_remote = cx.config.retentions().is_some_and(|it| it.is_remote());
+        let is_doubting = cx.calendar.as_ref().is_some_and(|it| it.doubts_after(now));
+        let latest_right = match is_doubting && !is_remote {
+            true => now.max(newest_right.unwrap_or(0)),
+            false => now + AHEAD_MAX,
+        };
+
+        // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
+        let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
         let mut floor = floor.min(now).max(newest_right.unwrap_or(0));
         let mut groups = Vec::new();
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
@@ -110,26 +119,22 @@ impl Node {
         floor = forgotten
             .filter_map(|(_, mark)| date_of_loss(mark))
             .fold(floor, u64::max);
-        let floor = latest_right.min(floor + 1);
-
-        // New messages would stay hidden until the clock has passed every doubted date, so none may stay ahead.
-        let settled = floor.max(now);
-        let doubted_until = cx
-            .calendar
-            .as_mut()
-            .and_then(|it| it.shorten_doubt(settled));
         let correction = DateCorrection {
             scope: Scope::All,
             now,
-            latest_right: doubted_until.map_or(latest_right, |_| settled),
+            latest_right,
             ahead: latest - now,
-            floor,
+            floor: latest_right.min(floor + 1),
         };
         for group in groups {
             self.peering.links.correct_dates(cx, group, &correction);
         }
         cx.channels.correct_own_dates(&correction);
         self.sessions.correct_dates(&correction, cx.now.unix);
+        let doubted_until = cx
+            .calendar
+            .as_mut()
+            .and_then(|it| it.shorten_doubt(latest_right));
         cx.out.emit(Output::CorrectDates(correction));
         // A key that can't read the doubted dates starts after them, and has to learn of its loss too.
         if let Some(ts) = doubted_until.or((!is_exact).then_some(now)) {

@@ -179,7 +179,9 @@ impl Eraser {
             // A file that can't be written may lack a correction of its dates, so old messages would look recent.
             let latest_right = match is_complete || filter.since.is_none() {
                 true => u64::MAX,
-                false => self.0.machine.unix() + HOUR,
+                false => {
+                    (self.0.machine.unix() + HOUR).min(self.0.latest_settled().unwrap_or(u64::MAX))
+                }
             };
             let found = reader.select(filter, &mut |message| {
                 if message.ts <= latest_right {

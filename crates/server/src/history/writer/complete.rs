@@ -8,7 +8,6 @@ use mles_sansio::{BATCH, Input, history};
 use super::restore::{open, read_damaged};
 use super::{TRIM_MIN, Writer, opened};
 use crate::base::inbox::Message;
-use crate::history::base::changes::HOUR;
 use crate::history::file::closed;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Waiting;
@@ -167,8 +166,9 @@ impl Writer {
             // Another server may have added messages since. A clock that is behind must not make right dates wrong.
             let now = self.queue.machine.unix();
             for correction in &mut self.pending.changes.corrections {
-                correction.now = now.max(correction.now);
-                correction.latest_right = (now + HOUR).max(correction.latest_right);
+                let elapsed = now.saturating_sub(correction.now);
+                correction.now += elapsed;
+                correction.latest_right += elapsed;
             }
             self.care.standby = None;
             closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;

@@ -42,7 +42,7 @@ const REQUESTS_MIN: u64 = 64;
 const SHARE_MAX: u64 = 32 * MIB;
 
 impl Check {
-    /// Lowers the defaults until everything fits. Call it before the other settings are read.
+    /// Adjusts the defaults until everything fits. Call it before the other settings are read.
     pub(crate) fn fit_into(&mut self, memory: u64) -> Option<Budgets> {
         let mut scale = memory;
         let (demand, least_share) = loop {
@@ -143,7 +143,7 @@ impl Budgets {
     }
 }
 
-/// A memory limit never raises a default.
+/// Limits a value to the default of its setting.
 fn capped(key: &str, value: u64) -> u64 {
     value.min(table::get(key).default_number().unwrap_or(value))
 }

@@ -191,6 +191,13 @@ impl Calendar {
         self.trust(now, TrustedTime::at(now.unix));
     }
 
+    /// Doubts dates that are far ahead of a confirmed clock, even if this run has given them (V8.3).
+    pub(crate) fn doubt_dates_ahead(&mut self, now: Now) {
+        if self.doubt.is_none() && is_ahead(self.latest, now) {
+            self.unplaced.get_or_insert(self.latest);
+        }
+    }
+
     /// Includes the date of a loss in the next correction (V8.3). The runtime dates a loss by the
     /// clock, and the clock may be set back before the next `observe`. The date is limited to the
     /// latest time that the clock has shown in this run.

@@ -314,6 +314,29 @@ fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
 
 /// V4.5, V8.4
 #[test]
+fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
+    let mut server = Server::new(9);
+    server.world.now.unix += 5 * DAY / 24;
+    server.step(Input::RestoreTime {
+        trusted: None,
+        newest: 0,
+    });
+    server.post("m1");
+    server.world.advance(4 * HOUR + HOUR / 2);
+    server.post("m2");
+    server.world.now.unix -= 5 * DAY / 24;
+    server.step(Input::TrustClock { floor: 0 });
+
+    server.world.advance(Duration::from_secs(1));
+    let from = server.world.now.unix;
+    invite_guest(&mut server, from);
+    assert_eq!(count_for_guest(&server), 0);
+    server.post("m3");
+    assert_eq!(count_for_guest(&server), 1);
+}
+
+/// V4.5, V8.4
+#[test]
 fn after_a_correction_no_doubted_date_stays_ahead_to_hide_new_messages() {
     let mut server = after_a_jump_in_an_earlier_run();
     invite_guest(&mut server, START + 2_000_000);

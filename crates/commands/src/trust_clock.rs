@@ -14,7 +14,7 @@ use crate::shared::{Arguments, Failure, control};
 ///
 /// If the clock is far behind the dates of the history, mles status reports a problem. If the clock
 /// is wrong, set it. If the clock is right, run this command. The server then redates all messages
-/// that are ahead of the clock, also in the archive. You cannot undo this.
+/// that are ahead of the clock, including those in its own archive. You cannot undo this.
 #[derive(Parser)]
 #[command(name = "mles trust-clock", verbatim_doc_comment)]
 pub(super) struct TrustClock {

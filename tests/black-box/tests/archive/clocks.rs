@@ -7,6 +7,7 @@ use super::*;
 black_box::suite!(
     a_trusted_clock_redates_messages_durably,
     trusting_the_clock_fails_if_the_disk_does,
+    the_clock_is_not_trusted_while_the_file_lacks_messages,
     pages_are_refused_while_a_correction_cannot_be_stored,
     #[ignore = "needs libfaketime"]
     one_wrong_date_spoils_no_later_date,
@@ -77,23 +78,46 @@ fn a_trusted_clock_redates_messages_durably(binary: &Binary) {
     );
 }
 
+/// Makes the disk fail when nothing waits for it. Returns the id of the last message.
+fn fail_after_a_message(server: &Server) -> String {
+    let id = post(server, ADMIN, "family", "stored");
+    // A reader makes the server finish its batch.
+    pages(server, ADMIN, "family", "");
+    server.fail_writes();
+    id
+}
+
 fn trusting_the_clock_fails_if_the_disk_does(binary: &Binary) {
     let site = Site::new(binary);
     let server = site.start_after_wrong_clock();
-    server.fail_writes();
+    fail_after_a_message(&server);
     let ended = site.control(&server, "trust-clock --yes");
     ended.assert_code(1);
     assert!(mentions(&ended, "a restart can undo"), "{ended:?}");
+}
+
+fn the_clock_is_not_trusted_while_the_file_lacks_messages(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    server.fail_writes();
+    post(&server, ADMIN, "family", "unstored");
+
+    let ended = site.control(&server, "trust-clock --yes");
+    ended.assert_code(1);
+    assert!(mentions(&ended, "nothing was changed"), "{ended:?}");
+    assert!(site.reports_lag(&server));
+    let messages = pages(&server, ADMIN, "family", "last=1");
+    assert_eq!(
+        column(&messages, "payload"),
+        ["archived", "in the window", "unstored"]
+    );
 }
 
 /// V6.1
 fn pages_are_refused_while_a_correction_cannot_be_stored(binary: &Binary) {
     let site = Site::new(binary);
     let server = site.start_after_wrong_clock();
-    server.fail_writes();
-    let id = post(&server, ADMIN, "family", "unstored");
-    let texts = |channel| column(&pages(&server, ADMIN, channel, "last=1"), "payload");
-    assert_eq!(texts("family"), ["archived", "in the window", "unstored"]);
+    let id = fail_after_a_message(&server);
 
     site.control(&server, "trust-clock --yes").assert_code(1);
     for before in [&id, "now"] {
@@ -106,7 +130,8 @@ fn pages_are_refused_while_a_correction_cannot_be_stored(binary: &Binary) {
     }
     server.wait_for_warning(&["dates in the future"]);
     post(&server, ADMIN, "other", "with a right date");
-    assert_eq!(texts("other"), ["with a right date"]);
+    let messages = pages(&server, ADMIN, "other", "last=1");
+    assert_eq!(column(&messages, "payload"), ["with a right date"]);
 }
 
 /// V8.3

@@ -1,6 +1,6 @@
 //! Both sides of `mles trust-clock` (spec: V8.4).
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mles_sansio::{Node, Now};
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,8 @@ use super::protocol::Request;
 
 /// The start of 2020. The node corrects no dates by an earlier clock (V8.3).
 const EARLIEST: Duration = Duration::from_secs(1_577_836_800);
+/// The longest wait for the file's earlier writes.
+const DISK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A server's clock at one moment.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -52,6 +54,11 @@ pub fn trust_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReadin
 
 impl Operator {
     pub(super) fn trust_clock(&self) -> Result<ClockReading, String> {
+        // A file that opens later would bring its uncorrected dates back.
+        self.history
+            .catch_up(Instant::now() + DISK_TIMEOUT)
+            .map_err(|why| format!("nothing was changed, because {why}"))?;
+
         let confirmation = self.history.confirmation();
         let answer = self.history.ask(move |thread| {
             let reading = ClockReading::of(thread.node(), thread.now());

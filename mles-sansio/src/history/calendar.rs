@@ -90,7 +90,7 @@ pub(crate) struct Calendar {
     /// The date before the clock last ran far ahead of the trusted time.
     pub(crate) floor: u64,
     /// The date of the newest entry before the clock jumped. A peer's clock can put it ahead of this clock.
-    pub(crate) newest_right: u64,
+    newest_right: u64,
     /// The latest date of earlier runs.
     restored: u64,
     /// The latest date that the clock has shown in this run.
@@ -184,18 +184,16 @@ impl Calendar {
 
     /// The operator or a peer confirms the clock (V8.4).
     pub(crate) fn confirm(&mut self, now: Now) {
+        // A trusted time that is ahead of the right clock does not show when the error began (V8.3).
+        if self.overrides(now).is_some() {
+            self.unplaced.get_or_insert(self.latest);
+        }
+
         // The stored dates can be much older than this run, and only the lead shows their age.
         let lead = self.doubt.map_or(0, |doubt| doubt.lead);
         self.latest = self.latest.max(now.unix.saturating_add(lead));
         self.shown = self.latest;
         self.trust(now, TrustedTime::at(now.unix));
-    }
-
-    /// Doubts dates that are far ahead of a confirmed clock, even if this run has given them (V8.3).
-    pub(crate) fn doubt_dates_ahead(&mut self, now: Now) {
-        if self.doubt.is_none() && is_ahead(self.latest, now) {
-            self.unplaced.get_or_insert(self.latest);
-        }
     }
 
     /// Includes the date of a loss in the next correction (V8.3). The runtime dates a loss by the
@@ -264,6 +262,14 @@ impl Calendar {
             (self.floor, self.newest_right) = (latest_date, latest_date);
         }
         self.floor
+    }
+
+    /// The newest date that is known to be right, or 0.
+    pub(crate) fn newest_right(&self, now: Now) -> u64 {
+        match self.unplaced.is_some() || is_ahead(self.newest_right, now) {
+            true => 0,
+            false => self.newest_right,
+        }
     }
 
     /// The start of this run by the current clock, if a correction could move this run's dates before it (V8.3).

@@ -315,6 +315,35 @@ fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
 /// V4.5, V8.4
 #[test]
 fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
+    for is_confirmed_by_peer in [false, true] {
+        let mut server = Server::new(9);
+        server.world.now.unix += 5 * DAY / 24;
+        server.step(Input::RestoreTime {
+            trusted: None,
+            newest: 0,
+        });
+        server.post("m1");
+        server.world.wait(4 * HOUR + HOUR / 2);
+        server.post("m2");
+        server.world.now.unix -= 5 * DAY / 24;
+        if is_confirmed_by_peer {
+            server.joined_link(B);
+        } else {
+            server.step(Input::TrustClock { floor: 0 });
+        }
+
+        let from = server.world.now.unix;
+        invite_guest(&mut server, from);
+        assert_eq!(count_for_guest(&server), 0);
+        server.world.advance(Duration::from_secs(1));
+        server.post("m3");
+        assert_eq!(count_for_guest(&server), 1);
+    }
+}
+
+/// V8.3, V8.4
+#[test]
+fn a_date_from_a_clock_that_was_always_ahead_does_not_count_as_right() {
     let mut server = Server::new(9);
     server.world.now.unix += 5 * DAY / 24;
     server.step(Input::RestoreTime {
@@ -322,17 +351,11 @@ fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
         newest: 0,
     });
     server.post("m1");
-    server.world.advance(4 * HOUR + HOUR / 2);
-    server.post("m2");
+    server.world.wait(4 * HOUR + HOUR / 2);
     server.world.now.unix -= 5 * DAY / 24;
     server.step(Input::TrustClock { floor: 0 });
-
-    server.world.advance(Duration::from_secs(1));
-    let from = server.world.now.unix;
-    invite_guest(&mut server, from);
-    assert_eq!(count_for_guest(&server), 0);
-    server.post("m3");
-    assert_eq!(count_for_guest(&server), 1);
+    let latest_right = correction(&server).unwrap().latest_right;
+    assert_eq!(latest_right, server.world.now.unix);
 }
 
 /// V4.5, V8.4

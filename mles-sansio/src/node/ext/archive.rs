@@ -110,7 +110,6 @@ impl Node {
                 self.cx.trust_clock();
                 if let Some(calendar) = &mut self.cx.calendar {
                     calendar.floor = floor;
-                    calendar.doubt_dates_ahead(self.cx.now);
                 }
                 self.check_dates();
             }

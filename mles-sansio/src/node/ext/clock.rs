@@ -89,21 +89,20 @@ impl Node {
         let cx = &mut self.cx;
         let now = cx.now.unix;
         // A peer's clock can put right dates slightly ahead, and the window may have evicted those messages.
-        let newest_right = cx.calendar.as_ref().map(|calendar| calendar.newest_right);
-        let newest_right = newest_right.filter(|date| *date <= now + AHEAD_MAX);
+        let newest_right = cx.calendar.as_ref().map_or(0, |it| it.newest_right(cx.now));
 
         // A doubted date that stayed ahead would hide new messages from keys with a *from* time.
         // The correction does not reach another server's archive, so there such dates have to stay.
         let is_remote = cx.config.retentions().is_some_and(|it| it.is_remote());
         let is_doubting = cx.calendar.as_ref().is_some_and(|it| it.doubts_after(now));
         let latest_right = match is_doubting && !is_remote {
-            true => now.max(newest_right.unwrap_or(0)),
+            true => now.max(newest_right),
             false => now + AHEAD_MAX,
         };
 
         // An earlier correction can leave a loss up to an hour ahead. Such a date must not delay messages.
         let date_of_loss = |mark: &Mark| (mark.ts <= latest_right).then_some(mark.ts.min(now));
-        let mut floor = floor.min(now).max(newest_right.unwrap_or(0));
+        let mut floor = floor.min(now).max(newest_right);
         let mut groups = Vec::new();
         for (group, channel) in cx.channels.iter_from(GroupId(0)) {
             let history = &channel.history;

@@ -29,6 +29,11 @@ fn a_guest_gets_live_messages_after_doubted_dates_are_corrected() {
     simulate_one(1_799_180_003_351);
 }
 
+#[test]
+fn a_guest_who_joins_before_the_clock_is_set_gets_later_messages() {
+    simulate_one(1_799_215_319_913);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

@@ -47,6 +47,8 @@ pub(crate) struct Plan {
 pub(crate) struct Outlook {
     /// The field `start` of the answer.
     pub(crate) start: u64,
+    /// The earliest date of a message that is sent after the join.
+    next_date: u64,
     pub(super) has_gap: bool,
     pub(super) needs_archive: bool,
     /// The first id of `since`, if the window has never seen it.
@@ -290,6 +292,7 @@ impl Plan {
         let waiter = (!needs_archive).then_some(conn);
         let outlook = Outlook {
             start,
+            next_date: after_all.max(cx.now.unix),
             overtaken,
             has_gap: may_read && self.last() != Some(0) && (window.has_gap(waiter) || is_overtaken),
             needs_archive: may_read && needs_archive,
@@ -318,6 +321,11 @@ impl Plan {
         }
         let (rights, may_moderate) = (session.rights(), session.may_moderate());
         let access = self.has_answer.then(|| session.access_field());
+        // A client keeps its start, but a *from* time that a doubt has raised can fall again (V8.3).
+        let start = match outlook.start == session.hidden_before() {
+            true => outlook.start.min(outlook.next_date),
+            false => outlook.start,
+        };
         let (Some(numbering), Some(channel)) =
             (&mut session.numbering, cx.channels.get(session.group))
         else {
@@ -325,7 +333,7 @@ impl Plan {
         };
         if self.has_answer {
             let accepted = numbering.base(&cx.seed, channel, ended);
-            let fields = |_| replay::answer_fields(outlook.start, self.keep, may_moderate);
+            let fields = |_| replay::answer_fields(start, self.keep, may_moderate);
             let more = self.request.as_ref().map(fields).unwrap_or_default(); // V1.4
             let more = more + &self.owners + self.reports.map_or("", |_| r#","stored":true"#);
             let more = more + &access.unwrap_or_default();

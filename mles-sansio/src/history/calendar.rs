@@ -184,8 +184,9 @@ impl Calendar {
 
     /// The operator or a peer confirms the clock (V8.4).
     pub(crate) fn confirm(&mut self, now: Now) {
-        // A trusted time that is ahead of the right clock does not show when the error began (V8.3).
-        if self.overrides(now).is_some() {
+        // Only a doubt with a plausible trusted time shows when the error began (V8.3).
+        let is_placed = self.doubt.is_some() && self.overrides(now).is_none();
+        if is_ahead(self.latest, now) && !is_placed {
             self.unplaced.get_or_insert(self.latest);
         }
 

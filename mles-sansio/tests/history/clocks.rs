@@ -341,6 +341,35 @@ fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
     }
 }
 
+/// V4.5, V8.4
+#[test]
+fn a_confirmed_clock_hides_dates_from_a_run_that_started_with_the_same_error() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, DAY / 48));
+    server.restore(record(A, 2, DAY / 12));
+    server.world.now.unix += DAY / 6;
+    let trusted = Some(TrustedTime::at(START - DAY / 12));
+    server.step(Input::RestoreTime { trusted, newest: 0 });
+    server.world.now.unix -= DAY / 6;
+
+    server.step(Input::TrustClock { floor: 0 });
+    invite_guest(&mut server, START);
+    assert_eq!(count_for_guest(&server), 0);
+}
+
+/// V4.5, V8.4
+#[test]
+fn a_confirmed_clock_hides_nothing_if_no_message_is_ahead() {
+    let mut server = Server::new(9);
+    server.restore(record(A, 1, 0));
+    let trusted = Some(TrustedTime::at(START + DAY));
+    server.step(Input::RestoreTime { trusted, newest: 0 });
+
+    server.step(Input::TrustClock { floor: 0 });
+    invite_guest(&mut server, START - DAY);
+    assert_eq!(count_for_guest(&server), 1);
+}
+
 /// V8.3, V8.4
 #[test]
 fn a_date_from_a_clock_that_was_always_ahead_does_not_count_as_right() {

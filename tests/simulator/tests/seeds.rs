@@ -34,6 +34,11 @@ fn a_guest_who_joins_before_the_clock_is_set_gets_later_messages() {
     simulate_one(1_799_215_319_913);
 }
 
+#[test]
+fn a_guests_feed_hears_that_its_cursor_passes_doubted_dates() {
+    simulate_one(1_799_215_326_885);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

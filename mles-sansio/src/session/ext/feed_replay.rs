@@ -103,6 +103,7 @@ impl Feed {
             // A feed that starts at a time has passed nothing yet.
             let changed = self.latest_change(cx, &start);
             has_gap |= is_unplaced || !cursor.is_time() && changed > start.passed(); // Z3.6
+            has_gap |= self.skips_doubted_dates(cx); // Z3.2
             let has_lost = self.latest_loss(cx, &start, &sources, |_| true).is_some(); // Z3.2
             // The windows know of all messages since the start of this run.
             let is_earlier = start.is_date || start.from < cx.stamps.first().max(started);
@@ -139,6 +140,14 @@ impl Feed {
             work,
             catch_up: None,
         }
+    }
+
+    /// Whether a doubt hides messages that the feed may read once the clock is set forward (V8.3).
+    /// Its cursor will have passed them by then.
+    fn skips_doubted_dates(&self, cx: &Context) -> bool {
+        cx.doubted_dates().is_some_and(|dates| {
+            cx.now.unix < dates.until && self.scope.patterns().any(|(_, from)| *from == dates.until)
+        })
     }
 
     /// Whether a channel has lost its latest message, which is all that matters to a feed without a cursor.

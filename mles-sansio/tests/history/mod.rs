@@ -5,6 +5,7 @@ mod bridges;
 mod catch_up;
 mod clocks;
 mod deletion;
+mod doubted_dates;
 mod feeds;
 mod gaps;
 mod harness;

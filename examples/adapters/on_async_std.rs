@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use async_signal::{Signal, Signals};
+use async_std::io::timeout;
 use async_std::net::{TcpListener, TcpStream};
 use async_std::task;
 use futures_lite::prelude::*;
@@ -62,7 +63,8 @@ async fn serve(settings: Settings) -> Result<()> {
                     socket.set_nodelay(true)?;
                     let mut first = [0];
                     socket.peek(&mut first).await?;
-                    expect_tls(first[0], &mut socket).await?;
+                    // In async-std, a refused connection ends only when its socket is dropped.
+                    timeout(Duration::from_secs(1), expect_tls(first[0], &mut socket)).await?;
                     acceptor.accept(socket).await
                 });
             }

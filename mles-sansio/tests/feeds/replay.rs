@@ -38,6 +38,33 @@ fn a_feed_gets_nothing_from_before_its_key() {
     assert_eq!(server.take(conn), "ok a=3");
 }
 
+/// Z3.2, V8.3
+#[test]
+fn a_guests_feed_keeps_its_cursor_while_the_dates_are_doubted() {
+    let mut guest = rule("guest", "*");
+    guest.from = Some(START);
+    let mut server = Server::new(config(9));
+    server.post("a=1");
+    let (_, cursor) = server.replay("*", json!({}));
+    server.post("a=2");
+
+    let right_time = server.world.now.unix;
+    server.world.now.unix -= 2 * 60 * 60 * 1_000_000;
+    server.restart(MINUTE);
+    let trusted = Some(history::TrustedTime::at(right_time));
+    server.step(history::Input::RestoreTime { trusted, newest: 0 });
+    server.set_rules(vec![guest]);
+    let without_cursor = server.feed("guest", "*", json!({}));
+    assert_eq!(server.take(without_cursor), "gap");
+    let resumed = server.feed("guest", "*", json!({"cursor": cursor}));
+    assert_eq!(server.take(resumed), "gap");
+    assert_eq!(server.cursors[&resumed], cursor);
+
+    server.world.now.unix = right_time + 1_000_000;
+    let resumed = server.feed("guest", "*", json!({"cursor": cursor}));
+    assert_eq!(server.take(resumed), "ok a=2");
+}
+
 /// Z2.2, Z3.3
 #[test]
 fn a_client_reads_the_frames_of_the_header_that_it_composes() {

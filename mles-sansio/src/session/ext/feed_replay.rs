@@ -99,11 +99,11 @@ impl Feed {
             .map_or(0, Start::passed);
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
         let mut has_gap = self.names != NamesState::Complete; // Z5.6
+        let is_in_doubt = last > 0 && self.skips_doubted_dates(cx); // Z3.2
         if let Some((cursor, start)) = cursor.zip(start).filter(|_| last > 0) {
             // A feed that starts at a time has passed nothing yet.
             let changed = self.latest_change(cx, &start);
             has_gap |= is_unplaced || !cursor.is_time() && changed > start.passed(); // Z3.6
-            has_gap |= self.skips_doubted_dates(cx); // Z3.2
             let has_lost = self.latest_loss(cx, &start, &sources, |_| true).is_some(); // Z3.2
             // The windows know of all messages since the start of this run.
             let is_earlier = start.is_date || start.from < cx.stamps.first().max(started);
@@ -113,7 +113,7 @@ impl Feed {
                 return Replay {
                     frames: Vec::new(),
                     work,
-                    catch_up: Some(FeedProgress::new(cx, cursor, start, has_gap)),
+                    catch_up: Some(FeedProgress::new(cx, cursor, start, has_gap || is_in_doubt)),
                 };
             }
             has_gap |= has_lost;
@@ -134,7 +134,7 @@ impl Feed {
         let messages = selected
             .iter()
             .map(|it| feed::entry(&cx.stamps, it.channel, it.record));
-        let frames = [feed::confirmation(cursor, has_gap)].into_iter();
+        let frames = [feed::confirmation(cursor, has_gap || is_in_doubt)].into_iter();
         Replay {
             frames: frames.chain(messages).collect(),
             work,
@@ -143,7 +143,7 @@ impl Feed {
     }
 
     /// Whether a doubt hides messages that the feed may read once the clock is set forward (V8.3).
-    /// Its cursor will have passed them by then.
+    /// Its cursor may have passed them by then.
     fn skips_doubted_dates(&self, cx: &Context) -> bool {
         cx.doubted_dates().is_some_and(|dates| {
             cx.now.unix < dates.until && self.scope.patterns().any(|(_, from)| *from == dates.until)

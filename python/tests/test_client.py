@@ -99,7 +99,9 @@ class Basics(WithServer):
         self.assertEqual((message.data, message.age, message.after_gap), ("later", mles.MISSED, False))
 
     def test_asyncio_sends_in_order(self) -> None:
-        server, texts = Server(self), [str(number) for number in range(150)]
+        server = Server(self)
+        small = [str(number) for number in range(50)]
+        texts: list[str | bytes] = [*small, b"\xff", "ä" * 100_000, *small, b"\xfe" * 20_000, "ä", *small]
 
         async def run() -> None:
             reader = await mles.aio.connect(server.url, channel="c", ssl=server.tls)

@@ -39,6 +39,7 @@ REPORT_SECONDS = 30.0  # How long a closing client waits for the next storage re
 OFFLINE_SECONDS = 5.0  # Without a connection, after which that wait ends early.
 _CLOSING_RETRY_SECONDS = 0.8  # The longest backoff during that wait. A shorter one could violate X2.3.
 _JOIN_SECONDS = 90.0  # A server may wait 60 s for its archive (V4.3).
+_BATCH_LENGTH = 2**14
 _NORMAL_CLOSURE = 1000
 
 _log = logging.getLogger("mles")
@@ -438,9 +439,20 @@ class Driver:
         with contextlib.suppress(ConnectionClosed):
             while True:
                 # A message that is taken for a closing connection would count as "may have arrived".
-                frame = self.protocol.next_frame() if socket.state is State.OPEN else None
-                await (self._changed.wait() if frame is None else socket.upload(frame, self._note_upload))
+                frames = self._next_frames() if socket.state is State.OPEN else []
+                if len(frames) > 1:
+                    socket.write_together(frames[:-1])
+                await (socket.upload(frames[-1], self._note_upload) if frames else self._changed.wait())
         await asyncio.Event().wait()  # The reader ends the connection, after it has read what has arrived.
+
+    def _next_frames(self) -> list[str | bytes]:
+        """Takes the messages for one write. Only the last one can be large."""
+        frames: list[str | bytes] = []
+        length = 0
+        while length < _BATCH_LENGTH and (frame := self.protocol.next_frame()) is not None:
+            frames.append(frame)
+            length += len(frame) + 1  # Empty messages must fill a batch too.
+        return frames
 
     def _note_upload(self, length: int) -> None:
         """Repeating an upload after a lost connection is no progress, until it gets further than before."""

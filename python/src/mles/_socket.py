@@ -37,6 +37,15 @@ class Socket(ClientConnection):
         self.last_heard = time.monotonic()
         super().data_received(data)
 
+    def write_together(self, frames: list[str | bytes]) -> None:
+        """Puts small messages into one TLS record and one system call. The connection must be open."""
+        for frame in frames:
+            if isinstance(frame, str):
+                self.protocol.send_text(frame.encode())
+            else:
+                self.protocol.send_binary(frame)
+        self.transport.write(b"".join(self.protocol.data_to_send()))
+
     async def upload(self, frame: str | bytes, on_progress: Callable[[int], None]) -> None:
         """Sends a large message in fragments, because asyncio does not show the progress of one write with TLS."""
 

@@ -151,7 +151,8 @@ class Switches:
             return f"{found[1]}{self.condition(found[2])}{found[3]}"
         if is_statement and is_balanced(body):
             return f"if !{self.on('is left out')} {{ {body} }}"
-        if found := re.fullmatch(r"(.* => )([a-z_]+\.\w+\(.*\)),", body):
+        # An arm that closes for a violation has a value, so it can't be left out.
+        if (found := re.fullmatch(r"(.* => )([a-z_]+\.\w+\(.*\)),", body)) and "Violation::" not in body:
             return f"{found[1]}{{ if !{self.on('is left out')} {{ {found[2]} }} }}"
         # The closure of a filter, or of a search.
         if (found := re.fullmatch(r"(.*\((?:\|[^|]*\| ))(.*?)(\).*)", body)) and is_condition(found[2]):

@@ -54,7 +54,8 @@ def exchange(stream: ssl.SSLSocket, request: bytes, end: bytes) -> None:
 
 
 def cpu_micros(pid: int) -> float:
-    return sum(int(task.read_text().split()[0]) for task in Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1000
+    """Reads the clock of clock_getcpuclockid(3), which also counts the threads that have ended."""
+    return time.clock_gettime_ns(~pid << 3 | 2) / 1000
 
 
 def measure(pid: int, stream: ssl.SSLSocket, request: bytes) -> float:

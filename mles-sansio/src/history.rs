@@ -424,6 +424,9 @@ pub struct Window {
     pub(crate) run_start: u64,
     /// Messages before this time are hidden from the caller (V4.5).
     pub from: u64,
+    /// Whether `from` is so late only because the clock is in doubt (V8.3). The caller may get the
+    /// hidden messages later.
+    pub awaits_clock: bool,
     /// Messages before this time have expired (V4.2).
     pub expired_before: u64,
 }

@@ -131,6 +131,12 @@ impl Context {
         self.calendar.as_ref()?.doubted_dates()
     }
 
+    /// Whether a doubt has raised this *from* time, and ends if the clock is set forward (V8.3).
+    pub(crate) fn is_raised_for_now(&self, from: u64) -> bool {
+        let until = self.doubted_dates().map(|dates| dates.until);
+        until == Some(from) && self.now.unix < from
+    }
+
     /// The operator or a peer confirms the clock (V8.4).
     pub(crate) fn trust_clock(&mut self) {
         if let Some(calendar) = &mut self.calendar {

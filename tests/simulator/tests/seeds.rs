@@ -39,6 +39,16 @@ fn a_guests_feed_hears_that_its_cursor_passes_doubted_dates() {
     simulate_one(1_799_215_326_885);
 }
 
+#[test]
+fn a_guest_gets_no_empty_page_while_the_clock_is_in_doubt() {
+    simulate_one(1_799_403_697_906);
+}
+
+#[test]
+fn a_clock_can_be_set_back_while_the_server_starts() {
+    simulate_one(1_799_403_697_469);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

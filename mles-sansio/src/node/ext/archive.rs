@@ -273,6 +273,7 @@ impl Node {
             own_server: EntryId::new(self.cx.node_id, 0).server,
             run_start: self.cx.wall_clock.earliest,
             from,
+            awaits_clock: self.cx.is_raised_for_now(from),
             expired_before,
         })
     }

@@ -145,9 +145,8 @@ impl Feed {
     /// Whether a doubt hides messages that the feed may read once the clock is set forward (V8.3).
     /// Its cursor may have passed them by then.
     fn skips_doubted_dates(&self, cx: &Context) -> bool {
-        cx.doubted_dates().is_some_and(|dates| {
-            cx.now.unix < dates.until && self.scope.patterns().any(|(_, from)| *from == dates.until)
-        })
+        let mut patterns = self.scope.patterns();
+        patterns.any(|(_, from)| cx.is_raised_for_now(*from))
     }
 
     /// Whether a channel has lost its latest message, which is all that matters to a feed without a cursor.

@@ -117,6 +117,8 @@ impl World<'_> {
             .iter()
             .filter(|process| process.server == server)
             .count();
+        let clock_offset = |world: &Self| world.servers[server].machine.date() - world.now();
+        let first_offset = clock_offset(self);
         let (uid, services) = if setup.is_port {
             (self.start_port(server, generation), None)
         } else {
@@ -134,7 +136,9 @@ impl World<'_> {
         let latest_date = |world: &Self| world.processes[index].inspect(Node::latest_date);
         let restored = latest_date(self);
         self.input(index, self.rules());
-        assert!(latest_date(self) >= restored, "a key has changed the dates"); // V8.3
+        // If the clock is set during the start, the first input corrects the dates, whatever it is.
+        let is_unchanged = latest_date(self) >= restored || clock_offset(self) != first_offset;
+        assert!(is_unchanged, "a key has changed the dates"); // V8.3
         self.describe_process(index);
         self.list_peers(index);
     }

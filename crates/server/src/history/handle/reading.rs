@@ -145,6 +145,12 @@ impl Reading<'_> {
     /// Selects a page with at most `limit` bytes of payloads. Fails while the archive's dates await a correction,
     /// because pages would skip or repeat messages (V6.1).
     pub(crate) fn page(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, Unavailable> {
+        // An empty page would claim that the channel has no messages for this key.
+        if self.view.window.awaits_clock {
+            let why = "its dates are ahead of the clock, so a key with from= has to wait";
+            return Err(Unavailable::Failed(why.to_owned()));
+        }
+
         if let Some(latest_settled) = self.latest_settled
             && self.has_archived_after(latest_settled)?
         {

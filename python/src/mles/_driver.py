@@ -13,6 +13,7 @@ import sys
 import time
 from collections.abc import Callable
 from functools import lru_cache, partial
+from types import MethodType
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -60,6 +61,11 @@ def _default_context() -> ssl.SSLContext:
 @lru_cache(maxsize=1)
 def _load_context(*_version: object) -> ssl.SSLContext:
     return ssl.create_default_context()
+
+
+def _resolve(outcome: asyncio.Future[Result], result: Result) -> None:
+    if not outcome.cancelled():
+        outcome.set_result(result)
 
 
 class Driver:
@@ -168,7 +174,8 @@ class Driver:
         self._check_loop()
         self._raise_if_stopped()
         outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
-        message = self.protocol.send(data, lambda result: None if outcome.cancelled() else outcome.set_result(result))
+        # A closure would be three objects for the garbage collector to visit during a burst.
+        message = self.protocol.send(data, MethodType(_resolve, outcome))
         message.is_quiet = is_own_warning(data)
         self._notify()
         try:

@@ -9,6 +9,7 @@ black_box::suite!(
     trusting_the_clock_fails_if_the_disk_does,
     the_clock_is_not_trusted_while_the_file_lacks_messages,
     pages_are_refused_while_a_correction_cannot_be_stored,
+    a_guest_gets_pages_only_after_the_clock_is_confirmed,
     #[ignore = "needs libfaketime"]
     one_wrong_date_spoils_no_later_date,
     #[ignore = "needs libfaketime"]
@@ -132,6 +133,20 @@ fn pages_are_refused_while_a_correction_cannot_be_stored(binary: &Binary) {
     post(&server, ADMIN, "other", "with a right date");
     let messages = pages(&server, ADMIN, "other", "last=1");
     assert_eq!(column(&messages, "payload"), ["with a right date"]);
+}
+
+/// V6.1, V8.3
+fn a_guest_gets_pages_only_after_the_clock_is_confirmed(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    let response = ask(&server, GUEST, "GET family/messages?before=now");
+    assert_eq!(response.status, 503, "{}", response.text());
+    assert!(response.text().contains("clock may be wrong"));
+
+    site.control(&server, "trust-clock --yes").assert_code(0);
+    post(&server, ADMIN, "family", "new");
+    let messages = pages(&server, GUEST, "family", "");
+    assert_eq!(column(&messages, "payload"), ["new"]);
 }
 
 /// V8.3

@@ -147,8 +147,7 @@ impl Reading<'_> {
     pub(crate) fn page(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, Unavailable> {
         // An empty page would claim that the channel has no messages for this key.
         if self.view.window.awaits_clock {
-            let why = "its dates are ahead of the clock, so a key with from= has to wait";
-            return Err(Unavailable::Failed(why.to_owned()));
+            return Err(Unavailable::ClockInDoubt);
         }
 
         if let Some(latest_settled) = self.latest_settled

@@ -97,7 +97,7 @@ impl RemoteArchive {
             match fetched.inspect_err(Unavailable::log) {
                 Ok(fetched) => return fetched,
                 Err(Unavailable::Busy) => return Fetched::unreachable(fetch.id),
-                Err(Unavailable::Failed(_)) => {}
+                Err(Unavailable::ClockInDoubt | Unavailable::Failed(_)) => {}
             }
         }
         match self.client.outage() {

@@ -35,14 +35,19 @@ impl Channels {
 }
 
 pub(super) fn unavailable(why: Unavailable) -> Response {
-    why.log();
     let (cause, text) = match why {
+        Unavailable::ClockInDoubt => {
+            let text = "The server's clock may be wrong, so it can't tell which messages your key may read: try \
+                        again later.";
+            return Response::text(503, text).with("Retry-After", "60");
+        }
         Unavailable::Busy => (Cause::ArchiveBusy, BUSY),
         Unavailable::Failed(_) => (
             Cause::ArchiveUnreadable,
             "The server can't read its archive now: try again later.",
         ),
     };
+    why.log();
     cause.count();
     Response::text(503, text).with("Retry-After", "5")
 }

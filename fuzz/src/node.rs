@@ -11,10 +11,12 @@ use crate::recording::{Recorder, kinds};
 use crate::runtime::{MARK, NAMES, Remote, Runtime, START};
 
 mod features;
+mod host;
 mod peer;
 mod server;
 
 use features::FeatureStep;
+use host::HostStep;
 use server::Server;
 
 /// One run.
@@ -32,6 +34,8 @@ pub struct Run {
     feature_steps: List<FeatureStep>,
     /// Then a restart with all other features.
     server: Option<Server>,
+    /// Then a restart as an endpoint.
+    host_steps: List<HostStep>,
 }
 
 /// A list that prints each element in a line.
@@ -192,6 +196,7 @@ impl Run {
         if let Some(server) = self.server {
             server.run(&mut runtime);
         }
+        host::run(self.host_steps.0, &mut runtime);
         runtime.finish();
         runtime.node
     }

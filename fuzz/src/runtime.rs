@@ -262,7 +262,8 @@ impl Runtime {
                 let from = except.and_then(|from| self.conn(from).group);
                 // A write-only sender is in a group of its own.
                 let is_own = from.is_none_or(|from| from == group);
-                assert!(is_own || self.node.has_rules(), "M1.8");
+                let has_permissions = self.node.has_rules() || self.node.config().host_admits;
+                assert!(is_own || has_permissions, "M1.8");
             }
             Output::Ping { conn }
             | Output::Discard { conn }

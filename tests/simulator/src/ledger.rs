@@ -235,6 +235,17 @@ impl<'a> Ledger<'a> {
             step.action == Action::ClockAhead && self.long_downtimes.contains(&step.target);
         // Exception 3: the first commit of a new archive has only the clock to go by.
         self.may_trust_wrong_clock |= step.action == Action::ClockAhead && step.at < SECOND / 100;
+
+        // A server has one clock, so a new error ends the previous one.
+        let sets_clock = |other: &Step| {
+            other.target == step.target
+                && matches!(other.action, Action::ClockAhead | Action::ClockBehind)
+        };
+        if sets_clock(&step)
+            && let Some(previous) = self.steps.iter_mut().rfind(|other| sets_clock(other))
+        {
+            previous.lasts = previous.lasts.min(step.at - previous.at);
+        }
         self.steps.push(step);
     }
 

@@ -122,11 +122,12 @@ impl World<'_> {
         if rng.bool() {
             rng.fill(&mut bytes);
         }
-        let log = File::options()
-            .write(true)
-            .open(machine.folder.join("history.db-wal"));
+        let path = machine.folder.join("history.db-wal");
+        let log = File::options().write(true).open(&path);
         log.and_then(|log| log.write_all_at(&bytes, offset))
             .expect("the log is writable");
+        // A damaged header must not make a further power cut take the log for a new, unsynced one.
+        machine.note_sync(&path);
         if rng.bool() {
             let _ = check(&machine.file(), &drop); // The sector may have been unused.
         }

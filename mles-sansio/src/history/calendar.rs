@@ -95,6 +95,8 @@ pub(crate) struct Calendar {
     restored: u64,
     /// The latest date that the clock has shown in this run.
     shown: u64,
+    /// The date that the clock has shown last.
+    last_shown: u64,
     /// The date of this run's last entry, or 0.
     last_given: u64,
     pub(crate) doubt: Option<Doubt>,
@@ -123,7 +125,7 @@ impl Calendar {
         let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
         self.latest = self.latest.max(newest);
         self.restored = self.restored.max(newest);
-        self.shown = self.shown.max(now.unix);
+        (self.shown, self.last_shown) = (self.shown.max(now.unix), now.unix);
         if let Some(stored) = stored.filter(|_| is_unexplained)
             && newest > stored.date.saturating_add(AHEAD_MAX)
         {
@@ -216,15 +218,16 @@ impl Calendar {
         let elapsed = now
             .mono
             .micros_since(core::mem::replace(&mut self.observed_at, now.mono));
-        let has_jumped = now.unix.saturating_sub(self.shown) > elapsed + DRIFT_MAX;
+        let has_jumped_from = |date: u64| now.unix.saturating_sub(date) > elapsed + DRIFT_MAX;
         let is_reached =
             |dates: &mut DoubtedDates| self.shown < dates.until && !is_ahead(dates.until, now);
-        if has_jumped && self.doubted.take_if(is_reached).is_some() {
+        if has_jumped_from(self.shown) && self.doubted.take_if(is_reached).is_some() {
             self.stored_at = None;
         }
 
+        let has_jumped = has_jumped_from(self.last_shown);
         self.latest = self.latest.max(now.unix);
-        self.shown = self.shown.max(now.unix);
+        (self.shown, self.last_shown) = (self.shown.max(now.unix), now.unix);
         self.doubt.take_if(|doubt| !is_ahead(doubt.until, now));
         if self.unplaced.is_some_and(|date| !is_ahead(date, now)) {
             // A clock that only runs up to the dates does not confirm them.
@@ -445,6 +448,19 @@ mod tests {
         assert!(calendar.doubted_dates().is_some());
 
         calendar.restore(at(0, 3), Some(TrustedTime::at(newest)), newest);
+        calendar.observe(at(0, 3));
+        assert_eq!(calendar.doubted_dates(), None);
+    }
+
+    /// V8.3: a peer's clock has dated the newest message.
+    #[test]
+    fn a_clock_that_returns_after_a_second_reading_confirms_the_dates() {
+        let trusted = Some(TrustedTime::at(NOON + 3 * HOUR));
+        let mut calendar = Calendar::default();
+        calendar.restore(at(0, 3), trusted, NOON + 3 * HOUR);
+        calendar.restore(at(0, 0), trusted, NOON + 3 * HOUR + 2 * SECOND);
+        assert!(calendar.doubted_dates().is_some());
+
         calendar.observe(at(0, 3));
         assert_eq!(calendar.doubted_dates(), None);
     }

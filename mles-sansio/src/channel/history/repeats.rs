@@ -51,6 +51,13 @@ impl History {
         self.repeats().any(|id| id == record.id())
     }
 
+    /// Whether a message is a repeat, if the history also contains its other copy.
+    pub(crate) fn is_later_copy(&self, record: &Record) -> Option<bool> {
+        let mut firsts = self.repeats.iter().map(|repeat| repeat.first);
+        let is_repeat = self.is_repeat(record);
+        (is_repeat || firsts.any(|id| id == record.id())).then_some(is_repeat)
+    }
+
     pub(super) fn forget_repeats_of(&mut self, removed: &Record) {
         self.repeats
             .retain(|it| ![it.first, it.later].contains(&removed.id()));

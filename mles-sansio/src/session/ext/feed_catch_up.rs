@@ -216,13 +216,14 @@ impl FeedProgress {
         for (key, record, mut is_repeat) in held(sources) {
             // An archive without stamps will not offer a late message again, and the window may evict it meanwhile.
             if cx.stamps.are_stored() || horizon.is_none_or(|last| key <= *last) {
-                // The archive also knows the first copies that have left the window.
+                // The archive also knows the first copies that have left the window. If the window has
+                // both copies, it decides alone, because another run may have archived them in reverse.
                 let row = archived.remove(&id_of(&key));
-                is_repeat = row.map_or(is_repeat, |(_, row)| row.is_repeat);
+                is_repeat = is_repeat.or(row.map(|(_, row)| row.is_repeat));
             }
             if is_due(&key) && key.stamp >= self.start.from {
                 let mut message = Archived::from(record.clone());
-                message.is_repeat = is_repeat; // V7.6
+                message.is_repeat = is_repeat == Some(true); // V7.6
                 merged.insert(key, message);
             }
         }
@@ -231,8 +232,8 @@ impl FeedProgress {
     }
 }
 
-/// The readable messages of the windows, and whether each is a repeat.
-fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record, bool)> {
+/// The readable messages of the windows, and whether each is a repeat, if its window knows that.
+fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record, Option<bool>)> {
     sources.iter().flat_map(|&(channel, from)| {
         let messages = channel.history.newest_messages();
         let readable = messages.take_while(move |record| record.ts >= from);
@@ -240,7 +241,7 @@ fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record
             (
                 FeedKey::new(record.stamp, record.id(), &channel.name),
                 record,
-                channel.history.is_repeat(record),
+                channel.history.is_later_copy(record),
             )
         })
     })

@@ -90,14 +90,7 @@ impl<R: Rows> Queries for R {
             hole.kind == HoleKind::Missed || hole.kind == HoleKind::Expired && oldest < hole.ts
         });
         self.place_holes(&mut holes)?;
-        let mut times = Vec::from_iter(holes.iter().map(|hole| hole.ts));
-        // If no message follows an expired one, the newest message shows the hole (V6.1).
-        let expired = holes.iter().filter(|hole| hole.kind == HoleKind::Expired);
-        if let Some(last) = expired.map(|hole| hole.ts).max() {
-            let newest = self.position(Scan::from_position(Position::END).backward(), 0)?;
-            times.extend(newest.map(|row| row.ts).filter(|ts| *ts < last));
-        }
-        Ok(times)
+        Ok(holes.iter().map(|hole| hole.ts).collect())
     }
 
     fn find(&self, id: EntryId) -> Result<Found, R::Error> {

@@ -203,13 +203,13 @@ fn a_notice_replaces_the_answer() {
 }
 
 #[test]
-fn members_hear_of_losses_after_their_start() {
-    // V2.4
+fn members_hear_of_a_links_loss_even_before_their_start() {
+    // V2.4: the link would have delivered the message live.
     let mut server = Server::new(9);
     let peer = server.joined_link(A);
     let members = [
         (json!({"start": START + 10}), "answer gap"),
-        (json!({"start": START + 11}), "answer"),
+        (json!({"start": START + 11}), "answer gap"),
         (json!({"start": 1, "notices": null}), "answer"),
         (json!({"entries": null}), ""),
     ];
@@ -293,11 +293,27 @@ fn a_page_shows_that_a_size_limit_has_removed_a_message_after_an_older_one() {
         server.store.records = vec![record(A, 1, 10), record(A, 2, 20), record(A, 3, 30)];
         server.store.expired = vec![hole_at(&record(B, 1, removed_at))];
         let page = newest_page(&server);
-        Vec::from_iter(page.messages.iter().map(|message| message.follows_hole))
+        let before = page.messages.iter().map(|message| message.follows_hole);
+        Vec::from_iter(before.chain([page.precedes_hole]))
     };
-    assert_eq!(gaps(5), [false, false, false]);
-    assert_eq!(gaps(15), [false, true, false]);
-    assert_eq!(gaps(35), [false, false, true]);
+    assert_eq!(gaps(5), [false, false, false, false]);
+    assert_eq!(gaps(15), [false, true, false, false]);
+    assert_eq!(gaps(35), [false, false, false, true]);
+}
+
+/// V6.1
+#[test]
+fn the_newest_page_shows_a_hole_at_its_end_even_if_it_is_empty() {
+    for records in [vec![record(A, 1, 10)], vec![]] {
+        let mut server = Server::kept(9);
+        server.store.records = records;
+        assert!(!newest_page(&server).precedes_hole);
+
+        server.store.holes = vec![hole_at(&record(A, 2, 20))];
+        let page = newest_page(&server);
+        assert!(page.precedes_hole);
+        assert!(page.messages.iter().all(|message| !message.follows_hole));
+    }
 }
 
 /// V6.1: a wrong clock can date a hole after the messages that follow it.

@@ -37,6 +37,8 @@ pub struct Page {
     pub bytes: u64,
     /// Where the next page starts, unless this one has reached the oldest message.
     pub next: Option<Position>,
+    /// Whether this is the newest page, and messages may be missing after it.
+    pub precedes_hole: bool,
 }
 
 impl<A: Queries> View<A> {
@@ -126,12 +128,12 @@ impl<A: Queries> View<A> {
             message.follows_hole = holes.iter().any(|ts| between.contains(ts));
             previous = between.end;
         }
-        // No later message may exist to show a hole of the same time. Corrected dates can be equal, and the end of
-        // a hole can arrive after all.
-        if request.before == Position::END
-            && let Some(newest) = page.messages.last_mut()
-        {
-            newest.follows_hole |= holes.contains(&newest.record.ts);
+        if request.before == Position::END {
+            page.precedes_hole = holes.iter().any(|ts| *ts > previous); // V6.1
+            // Corrected dates can be equal, and the end of a hole can arrive after all.
+            if let Some(newest) = page.messages.last_mut() {
+                newest.follows_hole |= holes.contains(&newest.record.ts);
+            }
         }
         Ok(page)
     }

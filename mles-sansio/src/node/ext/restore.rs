@@ -94,7 +94,8 @@ impl Node {
 
     /// A store may become readable only after clients and peers have joined.
     fn report_restored_loss(&mut self, group: GroupId, mark: Mark, from: Option<ConnId>) {
-        self.sessions.report_gap(&mut self.cx, group, mark.ts); // V2.6
+        self.sessions
+            .report_restored_gap(&mut self.cx, group, mark.ts); // V2.6
         self.peering.links.report_loss(&self.cx, group, from, mark);
     }
 

@@ -15,8 +15,27 @@ use crate::wire::envelope;
 use crate::wire::replay::{self, GAP_NOTICE};
 
 impl Sessions {
-    /// Tells the members that messages up to this time will never arrive.
-    pub(crate) fn report_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
+    /// Tells the members that a link has lost messages up to this time. The link would have
+    /// delivered them live whatever their dates (S1.2), so the start of a replay does not matter.
+    pub(crate) fn report_live_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
+        self.report_gap(cx, group, ts, |session| {
+            session.notices_from().map(|_| session.hidden_before())
+        });
+    }
+
+    /// Tells the members that the store lacks messages up to this time.
+    pub(crate) fn report_restored_gap(&mut self, cx: &mut Context, group: GroupId, ts: u64) {
+        self.report_gap(cx, group, ts, Session::gaps_from);
+    }
+
+    /// `concerns_from` returns the earliest date of a loss that concerns a session.
+    fn report_gap(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        ts: u64,
+        concerns_from: fn(&Session) -> Option<u64>,
+    ) {
         let channel = cx.channels.get(group).into_iter();
         for conn in channel.flat_map(|it| it.members.iter()) {
             self.note_gap_in_catch_up(conn, ts);
@@ -24,7 +43,7 @@ impl Sessions {
         self.note_overtaken(group, ts);
         send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
-            let is_concerned = session.is_live() && session.gaps_from()? <= ts; // V2.4
+            let is_concerned = session.is_live() && concerns_from(session)? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
         });
     }
@@ -180,7 +199,7 @@ impl Session {
         self.numbering.as_ref()?.notices_from
     }
 
-    /// The earliest date for which a new loss or a restored message concerns the session.
+    /// The earliest date for which a restored loss or message concerns the session.
     fn gaps_from(&self) -> Option<u64> {
         let from = self.notices_from()?;
         Some(if self.numbering.as_ref()?.is_resumed_watcher {

@@ -1,6 +1,7 @@
 //! Gap notices for readers whose server cannot tell what they have missed.
 
 use black_box::Signal;
+use serde_json::json;
 
 use super::erasing::erase;
 use super::*;
@@ -8,7 +9,22 @@ use super::*;
 black_box::shared!(
     an_unreadable_log_causes_a_gap,
     an_erased_id_with_an_unknown_place_causes_a_gap,
+    the_last_line_of_the_newest_page_shows_a_later_loss,
 );
+
+/// V6.1
+fn the_last_line_of_the_newest_page_shows_a_later_loss(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start("--history-channel-bytes 64KiB");
+    let page = |before: &str| lines(&server, BOB, &format!("family/messages?before={before}"));
+    post(&server, ALICE, "family", "first");
+    let second = post(&server, ALICE, "family", "second");
+    assert_eq!(page("now")[2], json!({"next": null}));
+
+    post_with(&server, ALICE, "family", &[b'x'; 100_000], 202);
+    assert_eq!(page("now")[2], json!({"next": null, "gap": true}));
+    assert_eq!(page(&second)[1], json!({"next": null}));
+}
 
 /// V2.5
 fn an_unreadable_log_causes_a_gap(binary: &Binary) {

@@ -77,6 +77,7 @@ impl World<'_> {
         last: usize,
     ) -> Option<usize> {
         let (mut pages, mut next, now) = (Vec::new(), Some(Position::END), self.now());
+        let mut ends_with_gap = false;
         while let Some(before) = next {
             let request = PageRequest {
                 before,
@@ -89,6 +90,7 @@ impl World<'_> {
             })?;
             assert!(page.next < next, "pages make progress");
             next = page.next;
+            ends_with_gap |= page.precedes_hole;
             pages.push(page.messages);
         }
         let reader = self.ledger.add_snapshot(
@@ -118,6 +120,9 @@ impl World<'_> {
                     record.ts,
                 );
             }
+        }
+        if ends_with_gap {
+            self.ledger.report_gap(reader, now, None);
         }
         Some(reader)
     }

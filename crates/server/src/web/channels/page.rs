@@ -80,6 +80,7 @@ impl Channels {
         let page = Page {
             messages: selected.messages,
             next: selected.next,
+            precedes_hole: selected.precedes_hole,
             _reservation: reservation,
         };
         let response = Response::new(200)
@@ -121,6 +122,7 @@ impl Write for Draft {
 struct Page {
     messages: Vec<Archived>,
     next: Option<Position>,
+    precedes_hole: bool,
     _reservation: Counted,
 }
 
@@ -130,9 +132,14 @@ impl fmt::Display for Page {
         for message in &self.messages {
             write_line(message, &mut buffer, out)?;
         }
+        let gap = if self.precedes_hole {
+            r#","gap":true"#
+        } else {
+            ""
+        };
         match self.next {
-            Some(next) => writeln!(out, r#"{{"next":"{}"}}"#, query::cursor(next)),
-            None => writeln!(out, r#"{{"next":null}}"#),
+            Some(next) => writeln!(out, r#"{{"next":"{}"{gap}}}"#, query::cursor(next)),
+            None => writeln!(out, r#"{{"next":null{gap}}}"#),
         }
     }
 }

@@ -9,7 +9,6 @@ use clap::Parser;
 use jiff::Timestamp;
 use mles_common::io::channel_list;
 use mles_common::io::file::NamedFile;
-use mles_common::io::text::unquoted;
 use mles_sansio::Key;
 use mles_server::base::locked_file::LockedFile;
 use mles_server::base::terminal::{one_line, say};
@@ -120,7 +119,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
     }
     let mut seen = HashSet::new();
     channels.retain(|pattern| seen.insert(pattern.clone()));
-    let from = given.from.map(|text| invite::from(unquoted(&text), now));
+    let from = given.from.map(|text| invite::from::parse(&text, now));
     let settings = settings_for_keys(given.config.clone(), given.keys, env)?;
     Ok(GrantCommand {
         server: given.server.choose_by(given.config, &settings, env),
@@ -143,7 +142,11 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
 
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let start = Timestamp::now();
-    let command = load(args, env, start)?;
+    let mut command = load(args, env, start)?;
+    if let Some(from) = &mut command.grant.from {
+        *from = invite::from::settle(*from, start, &command.server)?;
+    }
+
     let unchanged = |why| format!("'{}' is unchanged: {why}", command.file.path.display());
     let mut file = LockedFile::open(&command.file.path)?;
     let text = KeyText::new(file.content(), command.shared_key.as_ref()).map_err(unchanged)?;

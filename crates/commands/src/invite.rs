@@ -29,6 +29,7 @@ use crate::shared::server_location::running_server;
 use crate::shared::{Arguments, Failure, arguments, key_file};
 
 pub(super) mod add;
+pub(super) mod from;
 mod options;
 pub(super) mod reach;
 mod replace;
@@ -122,17 +123,25 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let given: Invite = arguments::parse_with_names(args, &["--channel", "-c"])?;
     let mistake = |line: String| Exit::mistakes(&[line]);
     let now = Timestamp::now();
-    let rule = given.rule(now).map_err(mistake)?;
+    let mut rule = given.rule(now).map_err(mistake)?;
     let settings = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let server = (settings.file.as_ref())
         .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
+    let location = given.server.choose_by(given.config.clone(), &settings, env);
+    if let Some(from) = &mut rule.from {
+        *from = from::settle(*from, now, &location).map_err(|why| Exit {
+            code: 1,
+            ..mistake(why)
+        })?;
+    }
+
     let advice = "To hide older messages from a key, create the key with --from now.";
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice)
         .filter(|_| !given.show && !given.replace)
         .filter(|_| reach::matters(&rule, &settings, server.as_ref()));
-    let replace = given.replace.then(|| KeysToReplace {
+    let replace = given.replace.then_some(KeysToReplace {
         line: given.line,
-        server: given.server.choose_by(given.config.clone(), &settings, env),
+        server: location,
     });
     let config = &settings;
     let is_default_address =
@@ -229,7 +238,7 @@ impl Invite {
         rule.name = name.map(Into::into);
         let end = self.until.as_deref().map(|text| end(unquoted(text), now));
         rule.end = end.transpose().map_err(|why| format!("--until: {why}"))?;
-        let from = self.from.as_deref().map(|text| from(unquoted(text), now));
+        let from = self.from.as_deref().map(|text| from::parse(text, now));
         (rule.from, rule.may_moderate) = (from.transpose()?, self.moderate);
         let rate = self.rate.as_deref().map(unquoted).map(keys::rate::parse);
         rule.rate = rate.transpose().map_err(|why| format!("--rate: {why}"))?;
@@ -281,15 +290,6 @@ pub(super) fn refuse_secrets(channels: &[Channels]) -> Result<(), &'static str> 
         ),
         false => Ok(()),
     }
-}
-
-/// The time that `--from` names, in microseconds since 1970.
-pub(super) fn from(text: &str, now: Timestamp) -> Result<u64, &'static str> {
-    // Beside `--until 14d`, an age could be taken for a time in the future, and would reveal old messages.
-    let from = time::Parser::for_command(now).absolute(text);
-    from.and_then(|from| from.as_microsecond().try_into().ok()).ok_or(
-        "--from: give now, a date such as 2026-12-26, or a time such as 2026-12-26T18:00:00Z, from 1970 on",
-    )
 }
 
 /// The end of the day that `--until` names.

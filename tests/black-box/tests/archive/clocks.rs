@@ -10,6 +10,8 @@ black_box::suite!(
     the_clock_is_not_trusted_while_the_file_lacks_messages,
     pages_are_refused_while_a_correction_cannot_be_stored,
     a_guest_gets_pages_only_after_the_clock_is_confirmed,
+    a_key_from_now_reads_no_message_that_is_dated_ahead,
+    no_key_starts_now_while_the_clock_is_in_doubt,
     #[ignore = "needs libfaketime"]
     one_wrong_date_spoils_no_later_date,
     #[ignore = "needs libfaketime"]
@@ -31,6 +33,10 @@ impl Site {
 
     /// Starts on a file with two messages, from a server whose clock was ten and a half days ahead.
     fn start_after_wrong_clock(&self) -> Server {
+        self.start_with_dates_ahead(252 * 60)
+    }
+
+    fn start_with_dates_ahead(&self, minutes: u64) -> Server {
         let server = self.start(OPTIONS);
         for text in ["archived", "in the window"] {
             post(&server, ADMIN, "family", text);
@@ -38,7 +44,8 @@ impl Site {
         server.stop().assert_code(0);
         let database = rusqlite::Connection::open(&self.file).unwrap();
         for (table, column) in [("entry", "ts"), ("archived", "ts"), ("clock", "date")] {
-            let update = format!("UPDATE {table} SET {column} = {column} + 252 * 3600 * 1000000");
+            let update =
+                format!("UPDATE {table} SET {column} = {column} + {minutes} * 60 * 1000000");
             assert!(database.execute(&update, []).unwrap() > 0, "{table}");
         }
         drop(database);
@@ -147,6 +154,49 @@ fn a_guest_gets_pages_only_after_the_clock_is_confirmed(binary: &Binary) {
     post(&server, ADMIN, "family", "new");
     let messages = pages(&server, GUEST, "family", "");
     assert_eq!(column(&messages, "payload"), ["new"]);
+}
+
+/// V4.5: the server tolerates dates that are less than an hour ahead.
+fn a_key_from_now_reads_no_message_that_is_dated_ahead(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_with_dates_ahead(30);
+    let keys = site.folder.path().join("keys");
+    let options = format!("--from now --keys {}", keys.display());
+    site.control(&server, &format!("invite carol -c other {options}"))
+        .assert_code(0);
+    site.control(&server, &format!("grant carol -c family {options}"))
+        .assert_code(0);
+    let invited = site.control(&server, &format!("invite dave -c family {options}"));
+    invited.assert_code(0);
+
+    post(&server, ADMIN, "family", "new");
+    let file = fs::read_to_string(keys).unwrap();
+    for who in ["carol", "dave"] {
+        let line = file.lines().find(|line| line.starts_with(who)).unwrap();
+        let key = line.split_whitespace().nth(1).unwrap();
+        let messages = pages(&server, key, "family", "");
+        assert_eq!(column(&messages, "payload"), ["new"], "{who}");
+    }
+}
+
+fn no_key_starts_now_while_the_clock_is_in_doubt(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start_after_wrong_clock();
+    let keys = site.folder.path().join("keys");
+    let before = fs::read(&keys).unwrap();
+    let run = |command| {
+        let line = format!("{command} --from now --keys {}", keys.display());
+        site.control(&server, &line)
+    };
+    for command in ["invite carol -c family", "grant guest -c other"] {
+        let refused = run(command);
+        refused.assert_code(1);
+        assert!(mentions(&refused, "mles trust-clock"), "{refused:?}");
+    }
+    assert_eq!(fs::read(&keys).unwrap(), before);
+
+    site.control(&server, "trust-clock --yes").assert_code(0);
+    run("invite carol -c family").assert_code(0);
 }
 
 /// V8.3

@@ -1,8 +1,8 @@
-//! Both sides of `mles trust-clock` (spec: V8.4).
+//! Both sides of the requests that read and confirm the clock (spec: V8.4).
 
 use std::time::{Duration, Instant};
 
-use mles_sansio::{Node, Now};
+use mles_sansio::{Event, Node, Now};
 use serde::{Deserialize, Serialize};
 
 use super::client::Client;
@@ -21,13 +21,16 @@ pub struct ClockReading {
     pub time: u64,
     /// How far the clock is behind the dates of the history, if the server cannot tell which is wrong.
     pub lag_seconds: Option<u64>,
+    /// The latest date that a message can have, if that is ahead of the clock.
+    pub date_ahead: Option<u64>,
 }
 
 impl ClockReading {
-    pub(super) fn of(node: &Node, now: Now) -> Self {
+    fn of(node: &Node, now: Now) -> Self {
         Self {
             time: now.unix,
             lag_seconds: node.clock_lag(now).map(|lag| lag.as_secs()),
+            date_ahead: Some(node.latest_date()).filter(|date| *date > now.unix),
         }
     }
 }
@@ -53,6 +56,15 @@ pub fn trust_clock(server: &Client, on_wait: impl FnMut()) -> Result<ClockReadin
 }
 
 impl Operator {
+    pub(super) fn read_clock(&self) -> Result<ClockReading, String> {
+        let reading = self.history.ask(|thread| {
+            // An idle node corrects its dates only with its next input.
+            thread.step(Event::Timeout.into());
+            ClockReading::of(thread.node(), thread.now())
+        });
+        reading.ok_or_else(|| "the server is stopping".to_owned())
+    }
+
     pub(super) fn trust_clock(&self) -> Result<ClockReading, String> {
         // A file that opens later would bring its uncorrected dates back.
         self.history

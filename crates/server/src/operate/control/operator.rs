@@ -14,7 +14,6 @@ use mles_sansio::{HEADER_MAX, Name, Source};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::clock::ClockReading;
 use super::lists::Emit;
 use super::protocol::{BLOCK_MAX, ClientFilter, Reply, Request};
 use super::requests::{self, Backend};
@@ -118,7 +117,7 @@ impl Backend for Arc<Operator> {
                     .ok_or("this server has no invited replica")?;
                 Ok(replicas.overwrite(&name)?.into())
             }
-            Request::Clock => Ok(json!(self.node.inspect(ClockReading::of)?)),
+            Request::Clock => Ok(json!(self.read_clock()?)),
             Request::TrustClock => Ok(json!(self.trust_clock()?)),
             Request::Count { .. } | Request::Erase { .. } | Request::Unknown => {
                 Err(requests::unsupported())

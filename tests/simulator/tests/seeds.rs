@@ -49,6 +49,42 @@ fn a_clock_can_be_set_back_while_the_server_starts() {
     simulate_one(1_799_403_697_469);
 }
 
+#[test]
+fn a_page_shows_that_a_full_archive_has_refused_the_newest_message() {
+    simulate_one(1_799_403_697_217);
+}
+
+#[test]
+fn a_connected_member_hears_of_a_loss_that_a_wrong_clock_has_backdated() {
+    simulate_one(4_100_175);
+}
+
+#[test]
+fn a_later_hole_casts_no_doubt_on_the_numbers_before_a_deleted_message() {
+    simulate_one(2_002_069);
+}
+
+#[test]
+fn a_second_power_cut_leaves_a_damaged_log_as_it_is() {
+    simulate_one(1_799_413_000_144);
+}
+
+#[test]
+fn a_clock_that_falls_behind_during_a_rolling_update_leaves_no_doubt() {
+    simulate_one(1_799_413_002_818);
+}
+
+#[test]
+fn a_feed_gets_a_message_whose_copies_two_runs_have_received_in_reverse() {
+    simulate_one(1_799_413_004_551);
+}
+
+#[test]
+fn a_second_error_of_a_clock_ends_the_first() {
+    simulate_one(1_799_412_998_555);
+    simulate_one(1_799_412_998_671);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the bytes that reach a block device while 50 sensors each publish 20 bytes a minute over HTTPS.
 
-    sudo tests/bench/sensors.py target/dist/mles [OTHER_MLES...] [--minutes 30] [--warm-up 10]
+    sudo tests/bench/sensors.py target/dist/mles [OTHER_MLES...] [--minutes 30] [--warm-up 11]
 
 All programs run at the same time, each on its own ext4 file system with default options, in a loop device.
 The count includes the file system's journal, and what the server writes when it stops.
@@ -24,6 +24,7 @@ from replica import running
 
 SENSORS = 50
 # These messages bring the write-ahead log to its lasting size. A file that grows needs more of the journal.
+# They follow the warm-up, because the server empties its log once, ten minutes after its start.
 FILLERS, FILLER = 200, "x" * 15000
 
 
@@ -67,7 +68,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="+")
     parser.add_argument("--minutes", type=int, default=30)
-    parser.add_argument("--warm-up", type=int, default=10, metavar="MINUTES")
+    parser.add_argument("--warm-up", type=int, default=11, metavar="MINUTES")
     options = parser.parse_args()
     with ExitStack() as disks:
         os.environ["XDG_DATA_HOME"] = disks.enter_context(tempfile.TemporaryDirectory())
@@ -76,9 +77,9 @@ def main() -> None:
             pairs = zip(options.programs, folders, strict=True)
             starts = (running(program, folder / "history.db") for program, folder in pairs)
             ports = [servers.enter_context(start).port for start in starts]
+            publish(ports, options.warm_up)
             for _ in range(FILLERS):
                 post(ports, "filler", FILLER)
-            publish(ports, options.warm_up)
             before = [written(folder) for folder in folders]
             publish(ports, options.minutes)
         counts = [written(folder) - start for folder, start in zip(folders, before, strict=True)]

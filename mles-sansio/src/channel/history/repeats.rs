@@ -34,10 +34,14 @@ impl History {
         Some(Repeat { first, later })
     }
 
-    /// Call it after the message was stored.
+    /// Call it after the message was stored. The first decision stands, because a store can supply
+    /// a hidden copy again with an earlier stamp.
     pub(crate) fn hide(&mut self, repeat: Repeat) {
-        let holds = |id| self.messages().any(|record| record.id() == id);
-        if holds(repeat.first) && holds(repeat.later) {
+        let shows = |id| {
+            let mut messages = self.messages();
+            messages.any(|record| record.id() == id && !self.is_repeat(record))
+        };
+        if shows(repeat.first) && shows(repeat.later) {
             self.repeats.push(repeat);
         }
     }

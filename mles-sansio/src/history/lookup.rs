@@ -26,20 +26,11 @@ pub(super) trait Lookup: Rows {
         Ok(self.at_or_after(id)?.is_some_and(|row| row.id == id))
     }
 
-    /// The last id before a row that is not deleted, unless that is a row too.
+    /// The id directly before a row, unless that is a row too.
     fn skipped_before(&self, row: EntryId) -> Result<Option<EntryId>, Self::Error> {
         let number = row.number.saturating_sub(1);
-        let id = self.last_undeleted(EntryId { number, ..row })?;
-        Ok((id.number > 0 && !self.has_row(id)?).then_some(id))
-    }
-
-    /// This id, or the one before its tombstone. A deleted message is no loss (V2.1).
-    fn last_undeleted(&self, id: EntryId) -> Result<EntryId, Self::Error> {
-        let number = match self.tombstone_of(id)? {
-            Some(tombstone) => tombstone.range.low.saturating_sub(1),
-            None => id.number,
-        };
-        Ok(EntryId { number, ..id })
+        let id = EntryId { number, ..row };
+        Ok((number > 0 && !self.has_row(id)?).then_some(id))
     }
 
     /// The date of a hole, or an earlier one if the next message of its server is older. A hole

@@ -60,11 +60,6 @@ fn a_connected_member_hears_of_a_loss_that_a_wrong_clock_has_backdated() {
 }
 
 #[test]
-fn a_later_hole_casts_no_doubt_on_the_numbers_before_a_deleted_message() {
-    simulate_one(2_002_069);
-}
-
-#[test]
 fn a_second_power_cut_leaves_a_damaged_log_as_it_is() {
     simulate_one(1_799_413_000_144);
 }

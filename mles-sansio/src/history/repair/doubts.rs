@@ -63,10 +63,13 @@ impl<'a, R: Rows> Doubts<'a, R> {
 
     /// Whether the archive may lack the messages that end here.
     pub(super) fn contains(&self, end: Position) -> Result<bool, R::Error> {
-        if end.id.server == UNKNOWN {
+        let mut id = end.id;
+        if id.server == UNKNOWN {
             return Ok(self.rows.created()? > end.ts);
         }
-        let id = self.rows.last_undeleted(end.id)?;
+        if let Some(tombstone) = self.rows.tombstone_of(id)? {
+            id.number = tombstone.range.low.saturating_sub(1);
+        }
         if self.is_settled_by_deleted(id)? {
             return Ok(false);
         }
@@ -91,27 +94,13 @@ impl<'a, R: Rows> Doubts<'a, R> {
             return Ok(false);
         };
         let previous = self.rows.at_or_before(id)?.map_or(0, |row| row.ts);
-        let may_be_lost = self.may_hole_precede_deleted(id, next)?
+        let next_end = self.ends.range(id..).next();
+        let may_be_lost = next_end.is_some_and(|(end, _)| end.server == id.server)
             || self
                 .unknown_losses()
                 .any(|ts| (previous..next).contains(&ts));
         let may_have_expired = next < self.start || self.rows.has_been_full()?;
         Ok(!may_be_lost && !may_have_expired)
-    }
-
-    /// Whether a hole may contain a number that the deleted message of this date skips. As with a
-    /// row, the hole has to end among the skipped numbers, or be vague. A deleted end may have arrived.
-    fn may_hole_precede_deleted(&self, id: EntryId, ts: u64) -> Result<bool, R::Error> {
-        let later = self.ends.range(id..).map(|(end, _)| *end);
-        for end in later.take_while(|end| end.server == id.server) {
-            if self.rows.deleted_after(end)? == Some(ts)
-                || self.arrived.contains(&end)
-                || self.rows.tombstone_of(end)?.is_some()
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// The numbers up to `last` that a server's rows skip at the times of unknown losses.
@@ -136,7 +125,7 @@ mod tests {
 
     use super::*;
     use crate::api::NodeId;
-    use crate::history::{Archived, Hole, Scan, Tombstone};
+    use crate::history::{Archived, Hole, Scan};
 
     fn position(number: u64) -> Position {
         Position::new(100 + number, EntryId { server: 1, number })
@@ -158,17 +147,6 @@ mod tests {
 
         fn holes(&self) -> Result<Vec<Hole>, Infallible> {
             Ok(self.0.clone())
-        }
-
-        fn tombstones(
-            &self,
-            from: EntryId,
-            visit: &mut dyn FnMut(Tombstone) -> ControlFlow<()>,
-        ) -> Result<(), Infallible> {
-            if from.number <= 3 {
-                _ = visit(Tombstone::new(position(3).id.into(), 103));
-            }
-            Ok(())
         }
 
         fn origin(&self, _: u64) -> Result<NodeId, Infallible> {
@@ -193,8 +171,7 @@ mod tests {
             (None, 104, 1, true),
             (None, 0, 4, true),
             (hole(Some(position(2).id), 102), 0, 1, true),
-            (hole(Some(position(3).id), 103), 0, 1, true),
-            (hole(Some(position(9).id), 109), 0, 1, false),
+            (hole(Some(position(9).id), 109), 0, 1, true),
             (hole(None, 50), 0, 1, true),
             (hole(None, 103), 0, 1, false),
         ] {

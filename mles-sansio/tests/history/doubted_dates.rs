@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use mles_sansio::access::Rights;
 use mles_sansio::history::{DoubtedDates, Input, TrustedTime};
+use serde_json::json;
 
 use super::clocks::{DAY, correction};
 use super::harness::{A, B, HOUR, Server, caller, record, rule};
@@ -248,6 +249,20 @@ fn a_doubtful_date_reveals_no_message_to_a_key_that_starts_tomorrow() {
     invite_guest(&mut server, START + DAY);
     server.post("m1");
     assert_eq!(count_for_guest(&server), 0);
+}
+
+/// V4.5, V8.3
+#[test]
+fn a_replay_reports_a_gap_while_a_doubt_hides_messages() {
+    let mut server = after_a_jump_in_an_earlier_run();
+    invite_guest(&mut server, START + 8);
+    for fields in [json!({"key": "guest"}), json!({"key": "guest", "start": 0})] {
+        assert!(server.replay(fields).contains("gap"));
+    }
+    assert_eq!(server.replay(json!({"key": "guest", "last": 0})), "answer");
+
+    server.world.now.unix += DAY;
+    assert_eq!(server.replay(json!({"key": "guest"})), "answer a1");
 }
 
 /// V4.5, V8.3

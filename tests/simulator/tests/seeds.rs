@@ -40,6 +40,11 @@ fn a_guests_feed_hears_that_its_cursor_passes_doubted_dates() {
 }
 
 #[test]
+fn a_guest_hears_that_her_position_passes_doubted_dates() {
+    simulate_one(1_799_414_578_490);
+}
+
+#[test]
 fn a_guest_gets_no_empty_page_while_the_clock_is_in_doubt() {
     simulate_one(1_799_403_697_906);
 }
@@ -72,6 +77,7 @@ fn a_clock_that_falls_behind_during_a_rolling_update_leaves_no_doubt() {
 #[test]
 fn a_feed_gets_a_message_whose_copies_two_runs_have_received_in_reverse() {
     simulate_one(1_799_413_004_551);
+    simulate_one(1_799_414_578_306);
 }
 
 #[test]

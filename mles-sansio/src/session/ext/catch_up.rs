@@ -113,7 +113,7 @@ impl Sessions {
             feed,
             outlook: Some(outlook),
             has_gap: false,
-            has_new_gap: false,
+            has_new_gap: outlook.skips_doubted_dates,
             has_hole: false,
             told_of: None,
             last_receipt: None,

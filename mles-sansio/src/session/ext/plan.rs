@@ -50,6 +50,9 @@ pub(crate) struct Outlook {
     /// The earliest date of a message that is sent after the join.
     next_date: u64,
     pub(super) has_gap: bool,
+    /// Whether a doubt hides messages that the client may read once the clock is set forward. Its
+    /// position may have passed them by then (V8.3).
+    pub(super) skips_doubted_dates: bool,
     pub(super) needs_archive: bool,
     /// The first id of `since`, if the window has never seen it.
     pub(super) unknown_id: Option<EntryId>,
@@ -290,11 +293,14 @@ impl Plan {
             .map(|since| Overtaken::of(cx, channel, since, self.floor, session.hidden_before()));
         let is_overtaken = overtaken.is_some_and(|it| it.latest > it.passed); // V6.6
         let waiter = (!needs_archive).then_some(conn);
+        let wants_any = may_read && self.last() != Some(0);
+        let skips_doubted_dates = wants_any && cx.is_raised_for_now(session.hidden_before()); // V4.5
         let outlook = Outlook {
             start,
             next_date: after_all.max(cx.now.unix),
             overtaken,
-            has_gap: may_read && self.last() != Some(0) && (window.has_gap(waiter) || is_overtaken),
+            has_gap: skips_doubted_dates || wants_any && (window.has_gap(waiter) || is_overtaken),
+            skips_doubted_dates,
             needs_archive: may_read && needs_archive,
             unknown_id: window.unknown_id(),
             wants_from: if is_resuming {

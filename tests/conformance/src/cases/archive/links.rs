@@ -146,7 +146,7 @@ fn send_deletion(test: &ServerTest, link: &mut Link, id: &str, newest: u64) -> J
 /// Returns the link, and a member with `notices` who has received one message over it.
 fn with_a_message(test: &ServerTest, mut link: Link) -> Judged<(Link, Member)> {
     let mut carol = carol(test, json!({"notices": ""})).map_err(Stop::on_the_way)?;
-    // A loss from before her start would not concern her (V2.4).
+    // A server need not report a loss from before her start (V2.4).
     link.date_after(carol.answer["start"].as_u64().unwrap_or(0));
     link.tells("first")?;
     let first = carol.receives(&Message::text("first"));

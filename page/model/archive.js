@@ -14,7 +14,8 @@ import {
 /**
  * @typedef {import('./entry.js').Entry} Entry
  * @typedef {import('./entry.js').Payload} Payload
- * @typedef {{ entries: Entry[], next: string | null }} Page `next` selects the next older page.
+ * @typedef {{ entries: Entry[], next: string | null, endsWithGap?: boolean }} Page `next` selects
+ *   the next older page.
  * @typedef {() => Promise<import('../private.js').Keys>} GetKeys
  * @typedef {{ envelope: import('./entry.js').Envelope, uid: string, size: number }} Stub
  *
@@ -282,10 +283,10 @@ export class Archive {
    * @returns {Promise<Page>}
    */
   async #page(query) {
-    const { lines, next } = await this.#lines(query);
+    const { lines, next, endsWithGap } = await this.#lines(query);
     try {
       const entries = await Promise.all(lines.map((line) => this.#entryOf(line)));
-      return { entries: entries.flatMap((entry) => entry ?? []), next };
+      return { entries: entries.flatMap((entry) => entry ?? []), next, endsWithGap };
     } catch {
       throw new ArchiveError(0);
     }
@@ -293,7 +294,7 @@ export class Archive {
 
   /**
    * @param {Record<string, string>} query
-   * @returns {Promise<{ lines: any[], next: string | null }>}
+   * @returns {Promise<{ lines: any[], next: string | null, endsWithGap: boolean }>}
    */
   async #lines(query) {
     const stubs = this.canSearch ? INLINE_BYTES_MAX : PRIVATE_INLINE_BYTES_MAX;
@@ -305,9 +306,9 @@ export class Archive {
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line));
-      const { next } = lines.pop();
+      const { next, gap } = lines.pop();
       if (next !== null && typeof next !== 'string') throw new TypeError('The page is cut off.');
-      return { lines, next };
+      return { lines, next, endsWithGap: gap === true };
     } catch {
       throw new ArchiveError(0);
     }

@@ -102,7 +102,9 @@ export class History {
       const timeline = this.#timeline;
       if (timeline.hasHoleAtEnd && this.archive !== null) {
         const holes = this.#holes;
-        this.#take(await this.archive.before('now'));
+        const page = await this.archive.before('now');
+        if (page.endsWithGap) timeline.gapAtEnd ??= 'lost';
+        this.#take(page);
         if (holes === this.#holes) timeline.hasHoleAtEnd = false;
       }
       await this.#locateMark();

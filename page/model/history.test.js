@@ -92,6 +92,17 @@ test('offline, the copy is readable across a hole, which is closed after the nex
   assert.deepEqual(await page.scrollAll('newer'), numbers(0, 1400));
 });
 
+test('a gap after the newest page is shown at the end', async () => {
+  const server = serverWith(3);
+  const { conversation, history } = (await Page.open(server)).model;
+  for (const gap of [undefined, 'lost']) {
+    server.endsWithGap = gap === 'lost';
+    conversation.timeline.hasHoleAtEnd = true;
+    await history.catchUp();
+    assert.equal(conversation.timeline.gapAtEnd, gap);
+  }
+});
+
 test('a failed request is shown, and is repeated only on request', async () => {
   const server = serverWith(200);
   const page = await Page.open(server);

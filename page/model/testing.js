@@ -45,6 +45,7 @@ export class FakeServer {
   /** New connections neither open nor fail. */
   hangs = false;
   hasReports = false;
+  endsWithGap = false;
   /** What happens to the messages of clients: 'accept', 'unconfirmed' or 'lose'. */
   mode = 'accept';
   #number = 0;
@@ -181,7 +182,8 @@ export class FakeServer {
       gap: this.#lost > 0 && id === this.messages[0].id,
     }));
     const next = page.length < all.length ? `${page[0].ts}-${page[0].id}` : null;
-    return respond(200, [...lines, { next }].map((line) => JSON.stringify(line)).join('\n'));
+    const last = { next, gap: before === 'now' ? this.endsWithGap : undefined };
+    return respond(200, [...lines, last].map((line) => JSON.stringify(line)).join('\n'));
   };
 }
 

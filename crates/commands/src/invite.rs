@@ -127,9 +127,8 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let settings = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let server = (settings.file.as_ref())
         .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
-    let location = given.server.choose_by(given.config.clone(), &settings, env);
-    if let Some(from) = &mut rule.from {
-        *from = from::settle(*from, now, &location).map_err(|why| Exit {
+    if let Some((from, server)) = rule.from.as_mut().zip(server.as_ref()) {
+        *from = from::settle(*from, now, server).map_err(|why| Exit {
             code: 1,
             ..mistake(why)
         })?;
@@ -139,9 +138,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice)
         .filter(|_| !given.show && !given.replace)
         .filter(|_| reach::matters(&rule, &settings, server.as_ref()));
-    let replace = given.replace.then_some(KeysToReplace {
+    let replace = given.replace.then(|| KeysToReplace {
         line: given.line,
-        server: location,
+        server: given.server.choose_by(given.config.clone(), &settings, env),
     });
     let config = &settings;
     let is_default_address =

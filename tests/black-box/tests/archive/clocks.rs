@@ -22,7 +22,13 @@ const OPTIONS: &str = "--keep forever --limit 1";
 
 impl Site {
     pub(super) fn control(&self, server: &Server, line: &str) -> Ended {
-        let line = format!("{line} --port {}", server.address().port());
+        self.command(
+            server,
+            &format!("{line} --port {}", server.address().port()),
+        )
+    }
+
+    fn command(&self, server: &Server, line: &str) -> Ended {
         let home = ("XDG_DATA_HOME", server.home().path().to_str().unwrap());
         Tool::start(&self.binary, &Vec::from_iter(line.split(' ')), &[home]).wait()
     }
@@ -49,7 +55,15 @@ impl Site {
             assert!(database.execute(&update, []).unwrap() > 0, "{table}");
         }
         drop(database);
-        self.start(OPTIONS)
+        let config = self.folder.file("mles.toml", "keys = 'keys'\n");
+        self.start(&format!("{OPTIONS} --config {config}"))
+    }
+
+    /// Runs `mles invite` or `mles grant` on a server from `start_with_dates_ahead`.
+    fn admit_from_now(&self, server: &Server, line: &str) -> Ended {
+        let config = self.folder.path().join("mles.toml");
+        let line = format!("{line} --from now --config {}", config.display());
+        self.command(server, &line)
     }
 }
 
@@ -160,17 +174,19 @@ fn a_guest_gets_pages_only_after_the_clock_is_confirmed(binary: &Binary) {
 fn a_key_from_now_reads_no_message_that_is_dated_ahead(binary: &Binary) {
     let site = Site::new(binary);
     let server = site.start_with_dates_ahead(30);
-    let keys = site.folder.path().join("keys");
-    let options = format!("--from now --keys {}", keys.display());
-    site.control(&server, &format!("invite carol -c other {options}"))
-        .assert_code(0);
-    site.control(&server, &format!("grant carol -c family {options}"))
-        .assert_code(0);
-    let invited = site.control(&server, &format!("invite dave -c family {options}"));
-    invited.assert_code(0);
+    let lines = [
+        "invite carol -c family",
+        "invite dave -c other",
+        "grant dave -c family",
+    ];
+    for line in lines {
+        let ended = site.admit_from_now(&server, line);
+        ended.assert_code(0);
+        assert!(mentions(&ended, "no messages until"), "{ended:?}");
+    }
 
     post(&server, ADMIN, "family", "new");
-    let file = fs::read_to_string(keys).unwrap();
+    let file = fs::read_to_string(site.folder.path().join("keys")).unwrap();
     for who in ["carol", "dave"] {
         let line = file.lines().find(|line| line.starts_with(who)).unwrap();
         let key = line.split_whitespace().nth(1).unwrap();
@@ -184,10 +200,7 @@ fn no_key_starts_now_while_the_clock_is_in_doubt(binary: &Binary) {
     let server = site.start_after_wrong_clock();
     let keys = site.folder.path().join("keys");
     let before = fs::read(&keys).unwrap();
-    let run = |command| {
-        let line = format!("{command} --from now --keys {}", keys.display());
-        site.control(&server, &line)
-    };
+    let run = |line| site.admit_from_now(&server, line);
     for command in ["invite carol -c family", "grant guest -c other"] {
         let refused = run(command);
         refused.assert_code(1);

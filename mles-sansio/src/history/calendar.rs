@@ -144,7 +144,7 @@ impl Calendar {
         } else if is_unexplained && self.doubt.is_none() {
             self.unplaced = Some(newest);
         }
-        let known_floor = self.floor;
+        let (known_floor, known_lead) = (self.floor, self.least_error());
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
             Some(stored)
@@ -171,6 +171,12 @@ impl Calendar {
         self.floor = self
             .floor
             .max(known_floor.min(self.trusted.map_or(0, |trusted| trusted.date)));
+        // The file may lack the error that this run has seen, and a larger one must not pass for constant.
+        if let Some(trusted) = &mut self.trusted
+            && (trusted.lead == 0 || (1..trusted.lead).contains(&known_lead))
+        {
+            trusted.lead = known_lead;
+        }
     }
 
     pub(crate) fn trust(&mut self, now: Now, time: TrustedTime) {

@@ -106,7 +106,10 @@ impl Stamps {
     }
 
     /// The same for the readers of one channel's messages up to a date.
-    pub(crate) fn doubt(&mut self, channel: &Name, ts: u64) {
+    pub(crate) fn doubt(&mut self, channel: &Name, ts: u64, now: u64) {
+        if self.has_jumped {
+            self.skip_to(now);
+        }
         self.head += 1;
         self.raise(ts);
         let stamp = self.head;

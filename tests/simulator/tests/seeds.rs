@@ -81,6 +81,16 @@ fn a_feed_gets_a_message_whose_copies_two_runs_have_received_in_reverse() {
 }
 
 #[test]
+fn a_second_reading_of_the_file_keeps_the_known_error_of_the_clock() {
+    simulate_one(1_799_414_579_380);
+}
+
+#[test]
+fn a_peers_loss_does_not_give_a_run_the_stamps_that_its_clock_has_skipped() {
+    simulate_one(1_799_414_580_262);
+}
+
+#[test]
 fn a_second_error_of_a_clock_ends_the_first() {
     simulate_one(1_799_412_998_555);
     simulate_one(1_799_412_998_671);

@@ -137,7 +137,7 @@ impl Node {
             (mark, channel.archive.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
-            cx.stamps.doubt(&loss.channel, loss.ts); // Z3.6
+            cx.stamps.doubt(&loss.channel, loss.ts, cx.now.unix); // Z3.6
             self.sessions.report_live_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
             self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.11

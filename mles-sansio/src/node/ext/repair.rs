@@ -52,7 +52,7 @@ impl Node {
         let lacking = records.filter(|record| !self.holds(&copies.channel, record));
         if let Some(ts) = lacking.map(|record| record.ts).max() {
             self.cx.stamps.reserve(copies.supply.messages.len() as u64);
-            self.cx.stamps.doubt(&copies.channel, ts);
+            self.cx.stamps.doubt(&copies.channel, ts, self.cx.now.unix);
         }
         self.cx.emit_history(Output::Copy(copies));
     }
@@ -69,7 +69,7 @@ impl Node {
                     .record_change(&self.cx, channel, Some(record.id().into()));
             }
             for (_, end) in &merge.holes {
-                self.cx.stamps.doubt(channel, end.ts);
+                self.cx.stamps.doubt(channel, end.ts, self.cx.now.unix);
             }
             for of_origin in merge
                 .messages
@@ -113,7 +113,7 @@ impl Node {
     /// For the window, a message that only the archive has got is a loss (V9.8).
     fn note_copy(&mut self, link: ConnId, merge: &Merge, record: &Record) {
         let (name, copy) = (&merge.channel, Position::of(record));
-        self.cx.stamps.doubt(name, copy.ts); // Z3.6
+        self.cx.stamps.doubt(name, copy.ts, self.cx.now.unix); // Z3.6
         // The copies that are still to come belong to the same loss, so that members get one notice.
         let holes = merge
             .holes

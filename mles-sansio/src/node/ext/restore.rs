@@ -48,7 +48,7 @@ impl Node {
     /// The store supplies news of a channel. Before the start, no reader can have passed their place (Z3.6).
     fn note_change(&mut self, channel: &Name, ts: u64) {
         if self.has_started() {
-            self.cx.stamps.doubt(channel, ts);
+            self.cx.stamps.doubt(channel, ts, self.cx.now.unix);
         }
     }
 

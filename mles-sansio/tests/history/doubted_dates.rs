@@ -265,6 +265,26 @@ fn a_replay_reports_a_gap_while_a_doubt_hides_messages() {
     assert_eq!(server.replay(json!({"key": "guest"})), "answer a1");
 }
 
+/// V4.3, V4.5: the archive knows the id, which the window has never seen.
+#[test]
+fn a_replay_from_the_archive_reports_the_doubt_too() {
+    for fields in [json!({"notices": null}), json!({"sent": null})] {
+        let mut server = Server::kept(9);
+        let seen = record(B, 1, 5);
+        server.store.records = vec![seen.clone()];
+        server.step(Input::RestoreTime {
+            trusted: Some(TrustedTime::at(START)),
+            newest: START + DAY,
+        });
+        invite_guest(&mut server, START + 8);
+
+        let mut header = json!({"key": "guest", "start": 0, "since": seen.id().to_string()});
+        let more = fields.as_object().unwrap().clone();
+        header.as_object_mut().unwrap().extend(more);
+        assert!(server.replay(header).contains("gap"), "{fields}");
+    }
+}
+
 /// V4.5, V8.3
 #[test]
 fn a_key_from_before_the_doubtful_dates_reads_them() {

@@ -223,7 +223,8 @@ impl Sessions {
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
-            outlook.has_gap = fetched.has_hole && plan.has_answer(); // V4.3
+            let may_lack = fetched.has_hole || outlook.skips_doubted_dates;
+            outlook.has_gap = may_lack && plan.has_answer(); // V4.3
             catch_up.has_gap = outlook.has_gap;
             catch_up.has_new_gap &= !outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);

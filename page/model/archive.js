@@ -135,7 +135,8 @@ export class Archive {
         if (position !== 'now') this.#skipped.set(position, page.next);
         throw new ArchiveError(0);
       }
-      page = await this.#page({ before: page.next });
+      const older = await this.#page({ before: page.next });
+      page = { ...older, endsWithGap: page.endsWithGap || older.endsWithGap };
     }
     return page;
   }

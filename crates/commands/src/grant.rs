@@ -143,10 +143,8 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let start = Timestamp::now();
     let mut command = load(args, env, start)?;
-    if let Some(from) = &mut command.grant.from
-        && let [server] = &Client::find_all(&command.server)[..]
-    {
-        *from = invite::from::settle(*from, start, server)?;
+    if let Some(from) = &mut command.grant.from {
+        *from = invite::from::settle(*from, start, &command.server)?;
     }
 
     let unchanged = |why| format!("'{}' is unchanged: {why}", command.file.path.display());

@@ -127,8 +127,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let settings = settings_for_keys(given.config.clone(), given.keys.clone(), env)?;
     let server = (settings.file.as_ref())
         .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
-    if let Some((from, server)) = rule.from.as_mut().zip(server.as_ref()) {
-        *from = from::settle(*from, now, server).map_err(|why| Exit {
+    let location = given.server.choose_by(given.config.clone(), &settings, env);
+    if let Some(from) = &mut rule.from {
+        *from = from::settle(*from, now, &location).map_err(|why| Exit {
             code: 1,
             ..mistake(why)
         })?;
@@ -138,9 +139,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice)
         .filter(|_| !given.show && !given.replace)
         .filter(|_| reach::matters(&rule, &settings, server.as_ref()));
-    let replace = given.replace.then(|| KeysToReplace {
+    let replace = given.replace.then_some(KeysToReplace {
         line: given.line,
-        server: given.server.choose_by(given.config.clone(), &settings, env),
+        server: location,
     });
     let config = &settings;
     let is_default_address =

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use mles_common::io::text::unquoted;
 use mles_server::base::time;
-use mles_server::operate::control::Client;
+use mles_server::operate::control::{Client, Location};
 
 use crate::control::output::duration;
 
@@ -18,11 +18,16 @@ pub(crate) fn parse(text: &str, now: Timestamp) -> Result<u64, &'static str> {
 
 /// Moves `--from now` past all messages of a running server, and leaves any other time as it is.
 /// Messages can be dated after `now` if the clock was set back, or if a peer's clock is ahead.
-pub(crate) fn settle(from: u64, now: Timestamp, server: &Client) -> Result<u64, String> {
+pub(crate) fn settle(from: u64, now: Timestamp, server: &Location) -> Result<u64, String> {
     if from != time::micros(now) {
         return Ok(from);
     }
 
+    let servers = Client::find_all(server);
+    servers.iter().try_fold(from, after_messages)
+}
+
+fn after_messages(from: u64, server: &Client) -> Result<u64, String> {
     let reading = server.clock().map_err(|why| format!("--from now: {why}"))?;
     if let Some(lag) = reading.lag_seconds {
         return Err(format!(
@@ -31,5 +36,5 @@ pub(crate) fn settle(from: u64, now: Timestamp, server: &Client) -> Result<u64, 
             duration(lag)
         ));
     }
-    Ok(reading.date_ahead.map_or(from, |date| date + 1))
+    Ok(reading.date_ahead.map_or(from, |date| from.max(date + 1)))
 }

@@ -16,7 +16,7 @@ use crate::shared::server_location::ServerLocation;
 /// these changes without a restart.
 #[derive(Parser, Default)]
 #[command(name = "mles invite", verbatim_doc_comment)]
-// Only --replace asks the server. Otherwise --port would look like the port of the link.
+// Only --replace takes these options. Otherwise --port would look like the port of the link.
 #[command(mut_group("ServerLocation", |group| group.conflicts_with_all(["show", "channel"])))]
 pub(crate) struct Invite {
     /// One-word label for the key, such as bob. The server's log shows this label. It is also the

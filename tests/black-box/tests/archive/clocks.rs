@@ -55,14 +55,13 @@ impl Site {
             assert!(database.execute(&update, []).unwrap() > 0, "{table}");
         }
         drop(database);
-        let config = self.folder.file("mles.toml", "keys = 'keys'\n");
-        self.start(&format!("{OPTIONS} --config {config}"))
+        self.start(OPTIONS)
     }
 
-    /// Runs `mles invite` or `mles grant` on a server from `start_with_dates_ahead`.
+    /// Runs `mles invite` or `mles grant`.
     fn admit_from_now(&self, server: &Server, line: &str) -> Ended {
-        let config = self.folder.path().join("mles.toml");
-        let line = format!("{line} --from now --config {}", config.display());
+        let keys = self.folder.path().join("keys");
+        let line = format!("{line} --from now --keys {}", keys.display());
         self.command(server, &line)
     }
 }

@@ -343,7 +343,8 @@ def main() -> None:
     parser.add_argument("--list", action="store_true", help="print the faults, and the lines that can't be broken")
     options = parser.parse_args()
     part, parts = (int(number) for number in options.part.split("/"))
-    folder = TARGET / "faults" / "source"
+    # A list must not replace the copy that a run is using.
+    folder = TARGET / "faults" / ("listed" if options.list else "source")
     shutil.rmtree(folder, ignore_errors=True)
     faults, solid = prepare(folder)
     chosen = [fault for fault in faults if not options.words or any(word in str(fault) for word in options.words)]

@@ -4,6 +4,7 @@ mod archives_of_peers;
 mod bridges;
 mod catch_up;
 mod clocks;
+mod copies;
 mod deletion;
 mod doubted_dates;
 mod feeds;

@@ -51,8 +51,12 @@ impl World<'_> {
         let mut monitor = Monitor::new(settings, now);
         for channel in CHANNELS {
             process.inspect(|node| {
-                node.history(channel)
-                    .for_each(|entry| monitor.restore(channel, entry))
+                // The order of arrival decides which of two copies a member gets (V7.6).
+                let mut records = Vec::from_iter(node.history(channel));
+                records.sort_by_key(|record| record.stamp);
+                for record in records {
+                    monitor.restore(channel, record);
+                }
             });
         }
         process.observer = Some(Observer {

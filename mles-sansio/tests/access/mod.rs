@@ -1,5 +1,6 @@
 //! Keys and rights (`spec/access.md`). The vectors in `access.json` show who may join.
 
+mod host;
 mod introspection;
 mod oracle;
 mod queue;

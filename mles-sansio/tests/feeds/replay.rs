@@ -56,6 +56,8 @@ fn a_guests_feed_keeps_its_cursor_while_the_dates_are_doubted() {
     server.set_rules(vec![guest]);
     let without_cursor = server.feed("guest", "*", json!({}));
     assert_eq!(server.take(without_cursor), "gap");
+    let without_replay = server.feed("guest", "*", json!({"watch": 0}));
+    assert_eq!(server.take(without_replay), "ok");
     let resumed = server.feed("guest", "*", json!({"cursor": cursor}));
     assert_eq!(server.take(resumed), "gap");
     assert_eq!(server.cursors[&resumed], cursor);

@@ -82,9 +82,9 @@ impl Rows for WithRepeats {
     }
 }
 
-/// Only the archive still contains the two copies.
-fn replay_from_archive(fields: Value) -> String {
-    let mut server = Server::kept(1);
+/// The window holds `limit` of three messages, of which the first two are copies.
+fn replay_from_archive(limit: usize, fields: Value) -> String {
+    let mut server = Server::kept(limit);
     server.configure(|archive| archive.serves_feeds = true);
     let peer = server.joined_link(A);
     for message in copies().iter().chain([&record(A, 2, 20)]) {
@@ -106,11 +106,13 @@ fn replay_from_archive(fields: Value) -> String {
 
 #[test]
 fn a_member_gets_one_of_two_archived_copies() {
-    assert_eq!(replay_from_archive(json!({"start": 0})), "answer a1 a2");
+    assert_eq!(replay_from_archive(1, json!({"start": 0})), "answer a1 a2");
 }
 
 #[test]
 fn a_feed_gets_one_of_two_archived_copies() {
     let feed = json!({"feed": true, "watch": 10_000, "cursor": "000000000000"});
-    assert_eq!(replay_from_archive(feed), "a1 a2");
+    for limit in [1, 2, 3] {
+        assert_eq!(replay_from_archive(limit, feed.clone()), "a1 a2", "{limit}");
+    }
 }

@@ -333,7 +333,7 @@ impl<A: Queries> View<A> {
     }
 
     /// The window's messages that the archive may lack. For a complete archive, only a hole after its newest message
-    /// counts, because no line could show that hole. Its size limit may have removed older messages.
+    /// counts, because its size limit may have removed older messages.
     fn perhaps_unarchived(&self, floor: u64) -> Result<&[Record], A::Error> {
         let messages = &self.window.messages;
         let (Some(archive), Coverage::Complete) = (&self.archive, self.coverage) else {

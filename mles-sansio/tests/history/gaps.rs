@@ -266,7 +266,7 @@ fn newest_page(server: &Server) -> Page {
     view.page(request).unwrap()
 }
 
-/// V6.1: no later message exists that could show the hole.
+/// V6.1
 #[test]
 fn a_page_contains_a_message_of_the_window_that_the_archive_has_missed() {
     let mut server = Server::kept(9);

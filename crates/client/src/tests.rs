@@ -119,7 +119,6 @@ fn accept_with(listener: &TcpListener, features: &[&'static str]) -> Socket {
     };
     let tls = ServerConnection::new(Arc::new(config)).unwrap();
     let stream = StreamOwned::new(tls, stream);
-    #[expect(clippy::result_large_err, reason = "tungstenite's callback")]
     let select = |_: &_, mut response: tungstenite::handshake::server::Response| {
         let token = "mles-websocket".parse().unwrap();
         response

@@ -543,9 +543,10 @@ fn parse_rule(line: &str) -> Result<Rule> {
         if let Some(name) = option.strip_prefix("name=") {
             rule.name = Some(name.into());
         } else {
-            let last_second = humantime::parse_rfc3339(&format!("{option}T23:59:59Z"));
+            let last_second = format!("{option}T23:59:59Z").parse::<jiff::Timestamp>();
             let last_second = last_second.context("expected YYYY-MM-DD or name=NAME")?;
-            rule.end = Some(unix_micros(last_second + Duration::from_secs(1)));
+            let end = SystemTime::try_from(last_second)? + Duration::from_secs(1);
+            rule.end = Some(unix_micros(end));
         }
     }
     Ok(rule)

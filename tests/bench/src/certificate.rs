@@ -30,7 +30,8 @@ pub(crate) struct Certificate {
 impl Certificate {
     /// Makes a new one in `folder`.
     pub(crate) fn create(folder: &Path) -> io::Result<Self> {
-        let key = rcgen::KeyPair::generate().map_err(io::Error::other)?;
+        let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+            .map_err(io::Error::other)?;
         let mut parameters =
             rcgen::CertificateParams::new([NAME.to_owned()]).map_err(io::Error::other)?;
         parameters.not_after = rcgen::date_time_ymd(2049, 12, 31);

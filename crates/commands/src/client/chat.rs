@@ -5,7 +5,7 @@ use std::ops::ControlFlow::{Break, Continue};
 use std::path::Path;
 use std::process::ExitCode;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use mles_client::{Cause, Envelope, Event, Join, Message, MessageAge, Options, Update};
 use mles_common::chat;
 use mles_common::io::units::rough_size;
@@ -44,7 +44,7 @@ pub(crate) fn run(
     loop {
         let program_event = program.next(None);
         let name = client.name();
-        (chat.now, chat.rights) = (Zoned::now(), client.rights());
+        (chat.now, chat.rights) = (ZonedDateTime::now(), client.rights());
         for note in program.take_notes() {
             chat.note(&format!("{note}."));
         }
@@ -109,7 +109,7 @@ struct Chat {
     named: bool,
     colours: bool,
     /// The time of the current event.
-    now: Zoned,
+    now: ZonedDateTime,
     history: HeldHistory,
     files: ReceivedFiles,
     recent: RecentMessages,
@@ -202,7 +202,9 @@ impl Chat {
     /// When a message was sent, with the date unless that is today. Without an envelope, only live ones have a time.
     fn time_of(&self, age: MessageAge, envelope: Option<&Envelope>) -> Option<String> {
         let time = match envelope {
-            Some(envelope) => show::timestamp(envelope.ts)?.to_zoned(self.now.time_zone().clone()),
+            Some(envelope) => {
+                show::timestamp(envelope.ts)?.to_zoned_datetime(self.now.time_zone().clone())
+            }
             None if age == MessageAge::Live => self.now.clone(),
             None => return None,
         };

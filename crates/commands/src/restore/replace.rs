@@ -264,7 +264,7 @@ impl Restore<'_> {
                 .settings_time
                 .map(|time| Timestamp::from_second(time.saturating_sub(1)))
             {
-                file.set_modified(time.into())?;
+                file.set_modified(time.try_into().map_err(io::Error::other)?)?;
             }
             // A service may read its settings, but not change them.
             if owner != *self.installer {

@@ -5,12 +5,14 @@ use std::time::Duration;
 use instant_acme::{
     Account, CertificateIdentifier, ChallengeType, Error, Identifier, NewOrder, Order, OrderStatus,
 };
+use rcgen::{CertificateParams, CertificateSigningRequest, DistinguishedName, KeyPair};
 
 use crate::acme::challenges::Challenges;
 use crate::acme::clock::Clock;
 use crate::acme::failure::{Failure, is_of, is_unreachable};
 use crate::acme::http::{Http, block_on};
 use crate::acme::plan::{Cause, Method};
+use crate::tls::self_signed::new_key;
 
 /// What an order needs.
 pub(crate) struct Orders<'a> {
@@ -48,7 +50,7 @@ impl Orders<'_> {
                 continue;
             }
             match self.validate(&mut order, name, method) {
-                Ok(used) => return Ok((self.finish(&mut order)?, used)),
+                Ok(used) => return Ok((self.finish(&mut order, name)?, used)),
                 Err(failure) => {
                     let Cause::Validation(_) = failure.cause else {
                         return Err(failure);
@@ -158,11 +160,14 @@ impl Orders<'_> {
     }
 
     /// Sends the signing request, and gets the certificate.
-    fn finish(&mut self, order: &mut Order) -> Result<String, Failure> {
-        let key = block_on(order.finalize())?;
+    fn finish(&mut self, order: &mut Order, name: &str) -> Result<String, Failure> {
+        let (key, request) = signing_request(name)
+            .map_err(|error| Failure::refused(format!("can't create a key: {error}")))?;
+        block_on(order.finalize_csr(request.der()))?;
+
         for _ in 0..POLLS {
             match block_on(order.certificate())? {
-                Some(chain) => return Ok(key + &chain),
+                Some(chain) => return Ok(key.serialize_pem() + &chain),
                 None => self.pause(),
             }
         }
@@ -181,6 +186,15 @@ impl Orders<'_> {
         let asked = self.retry_after().unwrap_or(PAUSE);
         self.clock.sleep(asked.clamp(PAUSE, PAUSE_MAX));
     }
+}
+
+/// Generates a key, and a request to certify it for this name.
+fn signing_request(name: &str) -> Result<(KeyPair, CertificateSigningRequest), rcgen::Error> {
+    let key = new_key()?;
+    let mut params = CertificateParams::new([name.to_owned()])?;
+    params.distinguished_name = DistinguishedName::new();
+    let request = params.serialize_request(&key)?;
+    Ok((key, request))
 }
 
 impl Method {

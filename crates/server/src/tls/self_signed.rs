@@ -170,6 +170,12 @@ impl Files {
     }
 }
 
+/// Generates a key for a certificate. Small devices support P-256, and its handshakes are much
+/// cheaper than those of P-384, which is the default of rcgen.
+pub(crate) fn new_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+}
+
 /// Somebody may have put another key into the file. Browsers do not support Ed25519.
 fn reusable(key: &PrivateKeyDer<'_>) -> Option<KeyPair> {
     let key = KeyPair::try_from(key).ok()?;
@@ -325,9 +331,7 @@ fn make(
     let serial = random::nonce().map_err(|e| fail(&e))?;
     params.serial_number = Some(serial.to_be_bytes().to_vec().into());
 
-    let key = key
-        .map_or_else(KeyPair::generate, Ok)
-        .map_err(|e| fail(&e))?;
+    let key = key.map_or_else(new_key, Ok).map_err(|e| fail(&e))?;
     let certificate = params.self_signed(&key).map_err(|e| fail(&e))?;
     let private_key = PrivateKeyDer::try_from(key.serialize_der()).map_err(|e| fail(&e))?;
     let identity = Identity::new(vec![certificate.der().clone()], private_key, now)

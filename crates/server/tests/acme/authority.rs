@@ -303,6 +303,8 @@ impl State {
                 let csr = BASE64URL_NOPAD.decode(payload["csr"].as_str().unwrap().as_bytes());
                 let csr = CertificateSigningRequestDer::from(csr.unwrap());
                 let mut csr = CertificateSigningRequestParams::from_der(&csr).unwrap();
+                // Small devices may not support another curve.
+                assert_eq!(csr.public_key.algorithm(), &rcgen::PKCS_ECDSA_P256_SHA256);
                 let now = Duration::from_secs(request.at);
                 csr.params.not_before = rcgen::date_time_ymd(1970, 1, 1) + now;
                 csr.params.not_after = csr.params.not_before + Duration::from_secs(self.life);

@@ -25,11 +25,13 @@ fn certificate_and_account() {
     let mut params = CertificateParams::new(names.map(str::to_owned)).unwrap();
     params.not_before = date_time_ymd(2026, 12, 1);
     params.not_after = date_time_ymd(2027, 3, 1);
-    let key = KeyPair::generate().unwrap();
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let certificate = params.self_signed(&key).unwrap();
     let pem = key.serialize_pem() + &certificate.pem();
     keep(&server, "cached_cert_", &names, pem);
-    let account = KeyPair::generate().unwrap().serialize_der();
+    let account = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+        .unwrap()
+        .serialize_der();
     keep(
         &server,
         "cached_account_",

@@ -64,7 +64,7 @@ fn prepare(process: &mut Process, flaw: Flaw) -> Result<ServerConfig, Box<dyn Er
     if flaw == Flaw::Expiry {
         params.not_after = rcgen::date_time_ymd(2001, 1, 1);
     }
-    let key = KeyPair::generate()?;
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
     let issuer = if flaw == Flaw::Issuer {
         &unknown
     } else {
@@ -84,7 +84,10 @@ fn authority(name: &str) -> Result<CertifiedIssuer<'static, KeyPair>, rcgen::Err
     params.distinguished_name.push(DnType::CommonName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.key_usages = vec![rcgen::KeyUsagePurpose::KeyCertSign];
-    CertifiedIssuer::self_signed(params, KeyPair::generate()?)
+    CertifiedIssuer::self_signed(
+        params,
+        KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?,
+    )
 }
 
 /// Some TLS libraries complete the handshake before they verify, so only a request is a failure.

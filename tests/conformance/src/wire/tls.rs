@@ -76,8 +76,13 @@ pub fn client_config(
 }
 
 /// The certificate and key of the tester's own servers.
-static IDENTITY: LazyLock<Result<CertifiedKey<KeyPair>, rcgen::Error>> =
-    LazyLock::new(|| rcgen::generate_simple_self_signed(["localhost".into(), "127.0.0.1".into()]));
+static IDENTITY: LazyLock<Result<CertifiedKey<KeyPair>, rcgen::Error>> = LazyLock::new(|| {
+    // Every client supports this curve.
+    let signing_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
+    let params = rcgen::CertificateParams::new(["localhost".into(), "127.0.0.1".into()])?;
+    let cert = params.self_signed(&signing_key)?;
+    Ok(CertifiedKey { cert, signing_key })
+});
 
 /// That certificate in PEM; empty if it could not be made.
 #[must_use]

@@ -65,7 +65,7 @@ impl Folder {
         let mut file = File::create_new(&partial)?;
         let mut complete = || {
             file.write_all(content)?;
-            file.set_modified(time.into())?;
+            file.set_modified(time.try_into().map_err(io::Error::other)?)?;
             file.sync_all()?;
             // Claims the name, because a rename would replace a file, and FAT has no hard links.
             File::create_new(path)?;
@@ -138,7 +138,7 @@ mod tests {
                 assert_eq!(fs::read_to_string(&file).unwrap(), end);
                 assert_eq!(
                     file.metadata().unwrap().modified().unwrap(),
-                    std::time::SystemTime::from(time)
+                    std::time::SystemTime::try_from(time).unwrap()
                 );
             }
         }

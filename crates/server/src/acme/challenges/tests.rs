@@ -87,10 +87,11 @@ fn shown(config: &Arc<ServerConfig>, protocols: &[&[u8]]) -> Result<Vec<u8>, Err
 #[test]
 fn only_the_authority_gets_the_certificate_of_the_challenge() {
     let mut usual = ResolvesServerCertUsingSni::new();
-    let made = rcgen::generate_simple_self_signed(["a.example.org".to_owned()]).unwrap();
-    let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-    let certified =
-        CertifiedKey::from_der(vec![made.cert.der().clone()], key, &provider()).unwrap();
+    let key = new_key().unwrap();
+    let params = CertificateParams::new(["a.example.org".to_owned()]).unwrap();
+    let own = params.self_signed(&key).unwrap().der().to_vec();
+    let key = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
+    let certified = CertifiedKey::from_der(vec![own.clone().into()], key, &provider()).unwrap();
     usual.add("a.example.org", certified).unwrap();
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
@@ -101,7 +102,6 @@ fn only_the_authority_gets_the_certificate_of_the_challenge() {
 
     let challenges = Arc::new(Challenges::default());
     let config = challenges.server_config(&config);
-    let own = made.cert.der().to_vec();
     let http: &[u8] = b"http/1.1";
     for protocols in [&[][..], &[http], &[http, ACME_TLS]] {
         assert_eq!(shown(&config, protocols), Ok(own.clone()));

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use mles_sansio::{Frame, Kind};
-use rusqlite::types::{ToSqlOutput, ValueRef};
+use rusqlite::types::ValueRef;
 use rusqlite::{Connection, Statement};
 
 use super::trouble::Trouble;
@@ -31,10 +31,7 @@ pub(crate) fn bind_row(
     for (column, value) in values.iter().enumerate() {
         // A statement from the cache has no bindings, which means NULL.
         if !matches!(value, ValueRef::Null) {
-            insert.raw_bind_parameter(
-                row * values.len() + column + 1,
-                ToSqlOutput::Borrowed(*value),
-            )?;
+            insert.raw_bind_parameter(row * values.len() + column + 1, *value)?;
         }
     }
     Ok(())

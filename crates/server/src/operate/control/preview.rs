@@ -125,7 +125,7 @@ fn quoted(names: &[String]) -> String {
 
 fn describe_time(label: &str, micros: u64) -> Option<String> {
     let time = Timestamp::from_microsecond(micros.try_into().ok()?).ok()?;
-    let local = time.to_zoned(TimeZone::system());
+    let local = time.to_zoned_datetime(TimeZone::system());
     Some(match local.offset().is_zero() {
         true => format!("{label}: {time:.0}"),
         false => format!(

@@ -266,6 +266,22 @@ fn add(database: &mut Database, messages: Vec<Stored>) {
     database.commit().unwrap();
 }
 
+/// Copies a text into the unused middle of each page with rows, as SQLite 3.53 did when it rebuilt
+/// a page. The layout is described at <https://sqlite.org/fileformat.html#b_tree_pages>.
+fn plant_traces(folder: &TestDir, seq: u64) {
+    let path = folder.path().join("history.db");
+    let mut bytes = std::fs::read(&path).unwrap();
+    let text = format!("secret-{seq:05}");
+    for page in bytes.chunks_exact_mut(1024).filter(|page| page[0] == 13) {
+        let cells = usize::from(u16::from_be_bytes([page[3], page[4]]));
+        let content = usize::from(u16::from_be_bytes([page[5], page[6]]));
+        if let Some(gap) = page[8 + 2 * cells..content].get_mut(..text.len()) {
+            gap.copy_from_slice(text.as_bytes());
+        }
+    }
+    std::fs::write(path, bytes).unwrap();
+}
+
 /// The numbers of the texts that the bytes of the closed file contain.
 fn secrets_in(folder: &TestDir) -> BTreeSet<u64> {
     let bytes = std::fs::read(folder.path().join("history.db")).unwrap();
@@ -298,10 +314,8 @@ fn a_scrub_leaves_only_the_texts_that_are_not_deleted() {
     database.tidy().unwrap();
     assert_eq!(finish(&mut database), 2 * 500);
     drop(database);
-    assert!(
-        secrets_in(&folder).len() > kept.len(),
-        "the test needs traces"
-    );
+    plant_traces(&folder, deleted[0]);
+    assert!(secrets_in(&folder).contains(&deleted[0]));
 
     let mut database = open(&folder);
     let (start, mut next) = (Instant::now(), Some(Instant::now()));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
 
-use rusqlite::types::ToSqlOutput;
 use rusqlite::types::ValueRef::{self, Integer, Null, Text};
 use rusqlite::{Connection, ErrorCode, Statement, params_from_iter};
 
@@ -264,8 +263,6 @@ impl<'a> Table<'a> {
         {
             return Ok(false);
         }
-        Ok(self.insert.execute(params_from_iter(
-            values.into_iter().map(ToSqlOutput::Borrowed),
-        ))? == 1)
+        Ok(self.insert.execute(params_from_iter(values))? == 1)
     }
 }

@@ -14,8 +14,8 @@
 //! proxy that handles TLS, and needs these dependencies:
 //!
 //! ```toml
-//! mles-endpoint = "0.6"
-//! mles-sansio = "0.6"
+//! mles-endpoint = "0.7"
+//! mles-sansio = "0.7"
 //! tokio = { version = "1", features = ["macros", "net", "rt", "time"] }
 //! tokio-util = { version = "0.7", features = ["compat"] }
 //! ```

@@ -260,6 +260,19 @@ impl FrameLog {
         }
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.chunks.is_empty()
+    }
+
+    /// Frees the unused capacity. A large buffer from the pool may contain only a frame's header.
+    pub(crate) fn shrink_to_fit(&mut self) {
+        for chunk in &mut self.chunks {
+            if let Data::Packed(packed) = &mut chunk.data {
+                packed.shrink_to_fit();
+            }
+        }
+    }
+
     /// Bytes of memory in use.
     pub(crate) fn memory_bytes(&self) -> usize {
         let capacity = |chunk: &Chunk| match &chunk.data {

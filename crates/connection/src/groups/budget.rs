@@ -40,6 +40,8 @@ impl Groups {
             return evictions;
         }
         self.appended = 0;
+        self.free_unneeded_memory();
+
         let logs = self.groups.iter().map(|(group_index, group)| {
             let bytes = group.log.memory_bytes() as u64;
             (bytes, MemoryOwner::Log(group_index))
@@ -84,6 +86,16 @@ impl Groups {
             }
         }
         evictions
+    }
+
+    /// Reduces each log to the frames that a member still has to get, so that nobody is dropped
+    /// because of memory that the server can free by itself.
+    fn free_unneeded_memory(&mut self) {
+        let logs_in_use = self.groups.iter().filter(|(_, group)| !group.log.is_empty());
+        for group_index in Vec::from_iter(logs_in_use.map(|(group_index, _)| group_index)) {
+            self.trim_log(group_index);
+            self.groups[group_index].log.shrink_to_fit();
+        }
     }
 
     /// The slowest members of a group.
@@ -157,6 +169,41 @@ mod tests {
         assert_eq!(drain(&mut groups, 3), 60 * KIB + 4);
         assert_eq!(groups.next(ConnId(0)), [0; 0]);
         assert_eq!(groups.log_bytes(), 0);
+    }
+
+    /// L3.10
+    #[test]
+    fn reused_buffers_leave_room_for_two_of_the_largest_messages() {
+        let mut groups = table(512 * KIB, &[(0, 1), (1, 2)]);
+        // This burst leaves large buffers in the pool, which then take the headers of both messages.
+        for _ in 0..4 {
+            broadcast(&mut groups, 2, 60 * KIB);
+        }
+        drain(&mut groups, 1);
+
+        broadcast(&mut groups, 1, 255 * KIB);
+        broadcast(&mut groups, 1, 255 * KIB);
+
+        assert_eq!(groups.enforce_budget(), []);
+        assert_eq!(drain(&mut groups, 0), 2 * (255 * KIB + 10));
+    }
+
+    /// L3.10
+    #[test]
+    fn messages_that_a_slow_member_has_read_do_not_count() {
+        let mut groups = table(512 * KIB, &[(0, 1), (1, 2)]);
+        broadcast(&mut groups, 1, 300 * KIB);
+        broadcast(&mut groups, 1, 100 * KIB);
+        // The member reads the header and the payload of the first message.
+        for _ in 0..2 {
+            let length = groups.next(ConnId(0)).len();
+            groups.advance(ConnId(0), length);
+        }
+
+        broadcast(&mut groups, 2, 300 * KIB);
+
+        assert_eq!(groups.enforce_budget(), []);
+        assert_eq!(drain(&mut groups, 0), 100 * KIB + 10);
     }
 
     /// L3.10

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 use mles_connection::admission::Accepted;
-use mles_connection::http::{Head, Refusal};
+use mles_connection::http::Refusal;
 use mles_connection::incoming::turns::{ASK_INTERVAL, Arrival, SMALL_MESSAGE};
 use mles_connection::incoming::{Evicted, IncomingBudget, Reservation};
 use rustix::event::{PollFd, PollFlags};
@@ -25,12 +25,6 @@ pub(super) struct Uploads {
     budget: IncomingBudget,
     parser: Mutex<()>,
     submitter: Mutex<()>,
-}
-
-/// Whether the client should learn of a refusal before it sends its body.
-pub(super) fn is_worth_a_check(head: &Head<'_>) -> bool {
-    let is_small = head.content_length().is_some_and(|it| it <= SMALL);
-    !is_small || head.lists("expect", "100-continue")
 }
 
 impl Uploads {

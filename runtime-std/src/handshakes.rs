@@ -286,7 +286,7 @@ mod tests {
             .with_cert_resolver(Arc::new(Trap));
         let timeout = Duration::from_secs(60);
         let limits = Limits {
-            filelimit: 100,
+            max_pending: 100,
             max_sessions: 1,
             per_ip_limit: None,
             rate_limit: None,

@@ -42,7 +42,7 @@ impl Default for Limits {
 impl Limits {
     pub(crate) fn for_admission(&self) -> limits::Limits {
         limits::Limits {
-            filelimit: self.max_pending_connections.max(1),
+            max_pending: self.max_pending_connections.max(1),
             max_sessions: self.max_sessions,
             per_ip_limit: NonZeroU32::new(self.per_ip_limit),
             rate_limit: None,

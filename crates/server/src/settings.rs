@@ -76,7 +76,7 @@ pub struct Settings {
     /// Sessions at once; `None` leaves it to [`mles_connection::admission::limits::descriptors`].
     pub max_sessions: Option<u32>,
     /// Connections at once that are not sessions (yet).
-    pub filelimit: u32,
+    pub max_pending: u32,
     /// New connections per minute and source, before TLS; `None` is no limit.
     pub rate_limit: Option<NonZeroU32>,
     /// Connections at once per source; `None` is no limit.

@@ -21,7 +21,7 @@ use super::*;
 
 fn main_loop(config: &Settings) -> MainLoop {
     let limits = Limits {
-        filelimit: 1,
+        max_pending: 1,
         max_sessions: 1,
         per_ip_limit: NonZeroU32::new(1),
         rate_limit: None,

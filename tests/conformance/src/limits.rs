@@ -24,7 +24,7 @@ pub struct Limits {
     /// None if it is not known: it depends on the machine.
     pub max_sessions: Option<u64>,
     /// None if it is not said: a server need not have this limit.
-    pub filelimit: Option<u64>,
+    pub max_pending: Option<u64>,
     /// None if there is none.
     pub per_ip_limit: Option<u64>,
     /// None if there is none.
@@ -48,7 +48,7 @@ impl Default for Limits {
             ping_interval: Duration::from_secs(24),
             probe_timeout: Duration::from_secs(5),
             max_sessions: None,
-            filelimit: None,
+            max_pending: None,
             per_ip_limit: Some(256),
             rate_limit: None,
             send_rate: None,
@@ -76,7 +76,7 @@ impl Limits {
             // The cases run one at a time.
             return 1;
         }
-        let limits = [self.max_sessions, self.filelimit, self.per_ip_limit];
+        let limits = [self.max_sessions, self.max_pending, self.per_ip_limit];
         let limits = limits.into_iter().flatten();
         let sessions = limits.min().unwrap_or(u64::MAX) / 2;
         usize::try_from(sessions).map_or(most, |sessions| most.min(sessions).max(1))
@@ -117,7 +117,7 @@ impl Limits {
             "ping-interval" => self.ping_interval = time()?,
             "probe-timeout" => self.probe_timeout = time()?,
             "max-sessions" => self.max_sessions = Some(count()?),
-            "filelimit" | "max-pending-connections" => self.filelimit = Some(count()?),
+            "filelimit" | "max-pending-connections" => self.max_pending = Some(count()?),
             "per-ip-limit" => self.per_ip_limit = Some(count()?).filter(|limit| *limit > 0),
             "rate-limit" => self.rate_limit = Some(count()?).filter(|limit| *limit > 0),
             "send-rate" => {

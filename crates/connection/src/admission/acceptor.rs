@@ -111,7 +111,7 @@ impl Acceptor {
         let sessions = || self.admission.sessions();
         self.warm_up
             .take_if(|it| it.has_ended(Instant::now(), sessions));
-        let is_full = || self.admission.pending() >= self.admission.limits.filelimit.max(1);
+        let is_full = || self.admission.pending() >= self.admission.limits.max_pending.max(1);
         if self.warm_up.is_some() && is_full() {
             return Attempt::Pause(PATIENT_PAUSE);
         }

@@ -9,7 +9,7 @@ use super::limits::Refused;
 pub struct ConnectionCounters {
     rate_limit: u64,
     per_ip_limit: u64,
-    filelimit: u64,
+    max_pending: u64,
     max_sessions: u64,
     /// Connections that closed before they got a response.
     pub failed: u64,
@@ -23,7 +23,7 @@ impl ConnectionCounters {
         *match why {
             Refused::Rate => &mut self.rate_limit,
             Refused::PerIp => &mut self.per_ip_limit,
-            Refused::NotPending => &mut self.filelimit,
+            Refused::NotPending => &mut self.max_pending,
             Refused::Sessions => &mut self.max_sessions,
         } += 1;
     }
@@ -43,7 +43,7 @@ impl ConnectionCounters {
         [
             ("rate_limit", self.rate_limit),
             ("per_ip_limit", self.per_ip_limit),
-            ("filelimit", self.filelimit),
+            ("filelimit", self.max_pending),
             ("max_sessions", self.max_sessions),
         ]
     }

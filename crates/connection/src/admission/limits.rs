@@ -5,7 +5,7 @@
 //! [`Limiter::start_session`] before it answers an upgrade with 101, and
 //! [`Limiter::closed`] once for whatever it admitted.
 //!
-//! **Memory** is bounded by [`Limits::filelimit`] and [`Limits::max_sessions`]: one entry for each open connection, at
+//! **Memory** is bounded by [`Limits::max_pending`] and [`Limits::max_sessions`]: one entry for each open connection, at
 //! most one for each source; the rate table has a fixed size. **Time**: every call is O(log n) in the number of
 //! connections.
 
@@ -73,7 +73,7 @@ impl fmt::Display for Source {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Pending connections of all sources; 0 counts as 1.
-    pub filelimit: u32,
+    pub max_pending: u32,
     /// Sessions of all sources.
     pub max_sessions: u32,
     /// Pending connections and sessions of one source, loopback excepted; `None` is unlimited.
@@ -120,7 +120,7 @@ impl fmt::Display for Refused {
 /// Enforces [`Limits`]. The caller chooses the connection ids, and may reuse one after [`Limiter::closed`], also if the
 /// connection was evicted.
 ///
-/// At [`Limits::filelimit`], a new connection is still accepted. It evicts a pending connection of the source with most
+/// At [`Limits::max_pending`], a new connection is still accepted. It evicts a pending connection of the source with most
 /// of them, the new one counted: one that waits for its next request, or else any. So a source that floods the server
 /// evicts its own connections and locks nobody out. Loopback is treated like any other source.
 ///
@@ -257,7 +257,7 @@ impl Limiter {
     }
 
     fn insert(&mut self, connection: u64, source: Source) -> Admitted {
-        let full = self.pending >= self.limits.filelimit.max(1);
+        let full = self.pending >= self.limits.max_pending.max(1);
         let evict = full.then(|| self.choose_evicted(source)).flatten();
         if let Some(evicted) = evict {
             self.closed(evicted);
@@ -317,7 +317,7 @@ impl Limiter {
 
     /// Turns a session back into a pending connection. Returns false if that would evict another one.
     pub fn end_session(&mut self, connection: u64) -> bool {
-        let has_room = self.pending < self.limits.filelimit;
+        let has_room = self.pending < self.limits.max_pending;
         let Some(known) = self.connections.get(&connection).filter(|_| has_room) else {
             return false;
         };
@@ -350,7 +350,7 @@ impl Limiter {
 
     /// Number of sessions.
     pub fn sessions(&self) -> u32 {
-        // Bounded by `filelimit` and `max_sessions`, both u32.
+        // Bounded by `max_pending` and `max_sessions`, both u32.
         u32::try_from(self.connections.len()).unwrap_or(u32::MAX) - self.pending
     }
 

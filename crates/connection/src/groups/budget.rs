@@ -91,7 +91,10 @@ impl Groups {
     /// Reduces each log to the frames that a member still has to get, so that nobody is dropped
     /// because of memory that the server can free by itself.
     fn free_unneeded_memory(&mut self) {
-        let logs_in_use = self.groups.iter().filter(|(_, group)| !group.log.is_empty());
+        let logs_in_use = self
+            .groups
+            .iter()
+            .filter(|(_, group)| !group.log.is_empty());
         for group_index in Vec::from_iter(logs_in_use.map(|(group_index, _)| group_index)) {
             self.trim_log(group_index);
             self.groups[group_index].log.shrink_to_fit();

@@ -121,7 +121,7 @@ impl Snapshot {
             add("resident_bytes", process.resident);
         }
         add("pending", self.pending.into());
-        add("pending_limit", self.limits.filelimit.into());
+        add("pending_limit", self.limits.max_pending.into());
         add("opening", stats.opening);
         add("sessions", stats.sessions);
         add("sessions_limit", self.limits.max_sessions.into());

@@ -76,7 +76,7 @@ impl Startup {
         for listener in &plain {
             tracing::info!("listening without TLS on {listener}, for a proxy");
         }
-        let descriptors = limits::raise_descriptors(settings.max_sessions, settings.filelimit);
+        let descriptors = limits::raise_descriptors(settings.max_sessions, settings.max_pending);
         if let Some(remark) = &descriptors.shortage {
             tracing::warn!("{remark}");
         }
@@ -105,7 +105,7 @@ impl Startup {
             false => tracing::debug!("this is node {}", node.uid()),
         }
         let limits = Limits {
-            filelimit: descriptors.filelimit,
+            max_pending: descriptors.max_pending,
             max_sessions: descriptors.max_sessions,
             per_ip_limit: settings.per_ip_limit,
             rate_limit: settings.rate_limit,

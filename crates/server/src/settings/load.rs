@@ -91,7 +91,7 @@ impl Settings {
             ping_interval: check.duration("ping-interval"),
             probe_timeout: check.duration("probe-timeout"),
             max_sessions: check.optional_number("max-sessions"),
-            filelimit: check.number("max-pending-connections"),
+            max_pending: check.number("max-pending-connections"),
             rate_limit: NonZeroU32::new(check.number("rate-limit")),
             per_ip_limit: NonZeroU32::new(check.number("per-ip-limit")),
             threads: check.optional_number("threads"),

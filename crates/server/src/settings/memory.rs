@@ -75,7 +75,7 @@ pub(crate) fn warning(settings: &Settings, limit: u64) -> Option<String> {
         threads: config.io_threads().into(),
         // The default follows from the limit on open files, which is often far above any real load.
         sessions: config.max_sessions.unwrap_or(0).into(),
-        requests: config.filelimit.into(),
+        requests: config.max_pending.into(),
         history: config.history.bytes,
         cache: u64::from(config.web.compression_cache) * MIB,
     };

@@ -162,7 +162,7 @@ fn defaults() {
         ping_interval: 24 * second,
         probe_timeout: 5 * second,
         max_sessions: None,
-        filelimit: 256,
+        max_pending: 256,
         rate_limit: None,
         per_ip_limit: NonZeroU32::new(256),
         threads: None,
@@ -274,7 +274,7 @@ fn every_setting(name: &dyn Fn(&str) -> String) -> Settings {
         ping_interval: Duration::from_secs(11),
         probe_timeout: Duration::from_secs(12),
         max_sessions: Some(13),
-        filelimit: 14,
+        max_pending: 14,
         rate_limit: NonZeroU32::new(15),
         per_ip_limit: NonZeroU32::new(16),
         push_services: vec!["push.example".into(), "[::1]:19".into()],
@@ -547,7 +547,7 @@ fn options_of_the_public_server() {
     let short = "-d a.example -d b.example -e e@a.example -c c -w w -s -r -C 9 -P p=http://u --cors -l 5 -f 6 -p 7";
     let config = load(long, &[]).unwrap();
     assert_eq!(load(short, &[]).unwrap(), config);
-    assert_eq!((config.history.limit, config.filelimit), (5, 6));
+    assert_eq!((config.history.limit, config.max_pending), (5, 6));
     assert_eq!(config.listen, Listen::Everywhere { port: 7 });
     let acme = config.acme.unwrap();
     assert_eq!(acme.domains.len(), 2);

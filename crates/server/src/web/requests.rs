@@ -212,7 +212,7 @@ impl Service<'_> {
             Reply::Session(mut reader) => {
                 self.admission.answered(200);
                 // Idle pollers must leave places for new connections.
-                let has_room = self.admission.pending() <= self.admission.limits.filelimit / 2;
+                let has_room = self.admission.pending() <= self.admission.limits.max_pending / 2;
                 let keep = has_room
                     && reader.has_last_chunk()
                     && body.finish()

@@ -85,7 +85,7 @@ pub(crate) fn serve(
 
 pub(crate) fn admission() -> Admission {
     let limits = Limits {
-        filelimit: 100,
+        max_pending: 100,
         max_sessions: 100,
         per_ip_limit: None,
         rate_limit: None,

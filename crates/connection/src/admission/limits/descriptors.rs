@@ -10,7 +10,7 @@ pub struct Descriptors {
     /// The requested number of sessions as far as descriptors allow, by default 80 % of the descriptors; at least 1.
     pub max_sessions: u32,
     /// The requested number of pending connections, at most half of the descriptors; at least 1.
-    pub filelimit: u32,
+    pub max_pending: u32,
     /// A log line if a limit had to be lowered, with the remedy.
     pub shortage: Option<String>,
 }
@@ -23,15 +23,16 @@ pub fn descriptors(
     soft: Option<u64>,
     hard: Option<u64>,
     max_sessions: Option<u32>,
-    filelimit: u32,
+    max_pending: u32,
 ) -> Descriptors {
     let hard = hard.unwrap_or(UNLIMITED);
     let soft = soft.unwrap_or(UNLIMITED).min(hard);
-    let needed = max_sessions.map(|sessions| u64::from(sessions) + u64::from(filelimit) + RESERVED);
+    let needed =
+        max_sessions.map(|sessions| u64::from(sessions) + u64::from(max_pending) + RESERVED);
     let open = needed.map_or(hard, |needed| needed.clamp(soft, hard));
 
     let usable = open.saturating_sub(RESERVED).max(2);
-    let pending = u64::from(filelimit).min(usable / 2);
+    let pending = u64::from(max_pending).min(usable / 2);
     let room = usable - pending;
     let sessions = max_sessions.map_or((open / 5 * 4).min(room), |sessions| {
         u64::from(sessions).min(room)
@@ -41,13 +42,13 @@ pub fn descriptors(
     if let Some(wanted) = max_sessions.filter(|wanted| sessions < u64::from(*wanted)) {
         less.push(format!("--max-sessions is {sessions} instead of {wanted}"));
     }
-    if pending < u64::from(filelimit) {
+    if pending < u64::from(max_pending) {
         less.push(format!(
-            "--max-pending-connections is {pending} instead of {filelimit}"
+            "--max-pending-connections is {pending} instead of {max_pending}"
         ));
     }
     let shortage = (!less.is_empty()).then(|| {
-        let wanted = needed.unwrap_or(2 * u64::from(filelimit) + RESERVED);
+        let wanted = needed.unwrap_or(2 * u64::from(max_pending) + RESERVED);
         format!(
             "{}: the process may open only {open} descriptors; raise its hard limit to {wanted} (ulimit -Hn, LimitNOFILE= of systemd)",
             less.join(", ")
@@ -57,21 +58,21 @@ pub fn descriptors(
         raise_to: (open > soft).then_some(open),
         // Both are bounded by u32 values.
         max_sessions: u32::try_from(sessions).unwrap_or(u32::MAX).max(1),
-        filelimit: u32::try_from(pending).unwrap_or(filelimit).max(1),
+        max_pending: u32::try_from(pending).unwrap_or(max_pending).max(1),
         shortage,
     }
 }
 
 /// Raises `RLIMIT_NOFILE` as [`descriptors`] computes. If the system refuses, the limits follow from the old value.
-pub fn raise_descriptors(max_sessions: Option<u32>, filelimit: u32) -> Descriptors {
+pub fn raise_descriptors(max_sessions: Option<u32>, max_pending: u32) -> Descriptors {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let plan = descriptors(current, maximum, max_sessions, filelimit);
+    let plan = descriptors(current, maximum, max_sessions, max_pending);
     let raised = Rlimit {
         current: plan.raise_to,
         maximum,
     };
     if plan.raise_to.is_some() && setrlimit(Resource::Nofile, raised).is_err() {
-        return descriptors(current, current, max_sessions, filelimit);
+        return descriptors(current, current, max_sessions, max_pending);
     }
     plan
 }
@@ -91,7 +92,7 @@ mod tests {
         let shortage = |text: &str| Some(text.to_owned());
         #[rustfmt::skip]
         let table = [
-            // soft, hard, wanted sessions, filelimit -> raise to, sessions, pending
+            // soft, hard, wanted sessions, max_pending -> raise to, sessions, pending
             (1024, 524_288, None, 256, Some(524_288), 419_428, 256),
             (524_288, 524_288, None, 256, None, 419_428, 256),
             (1024, 4096, None, 256, Some(4096), 3276, 256),
@@ -101,22 +102,22 @@ mod tests {
             (1024, 524_288, Some(736), 256, None, 736, 256),
             (1024, 524_288, Some(1), 1, None, 1, 1),
         ];
-        for (soft, hard, wanted, filelimit, raise_to, max_sessions, pending) in table {
+        for (soft, hard, wanted, max_pending, raise_to, max_sessions, pending) in table {
             let expected = Descriptors {
                 raise_to,
                 max_sessions,
-                filelimit: pending,
+                max_pending: pending,
                 shortage: None,
             };
             assert_eq!(
-                descriptors(Some(soft), Some(hard), wanted, filelimit),
+                descriptors(Some(soft), Some(hard), wanted, max_pending),
                 expected
             );
         }
         let unlimited = Descriptors {
             raise_to: None,
             max_sessions: 838_860,
-            filelimit: 256,
+            max_pending: 256,
             shortage: None,
         };
         assert_eq!(descriptors(None, None, None, 256), unlimited);
@@ -124,7 +125,7 @@ mod tests {
         let expected = Descriptors {
             raise_to: Some(4096),
             max_sessions: 3808,
-            filelimit: 256,
+            max_pending: 256,
             shortage: shortage(
                 "--max-sessions is 3808 instead of 10000: the process may open only 4096 descriptors; \
                  raise its hard limit to 10288 (ulimit -Hn, LimitNOFILE= of systemd)",
@@ -137,7 +138,7 @@ mod tests {
         let expected = Descriptors {
             raise_to: None,
             max_sessions: 112,
-            filelimit: 112,
+            max_pending: 112,
             shortage: shortage(
                 "--max-sessions is 112 instead of 200, --max-pending-connections is 112 instead of 256: \
                  the process may open only 256 descriptors; raise its hard limit to 488 (ulimit -Hn, LimitNOFILE= of systemd)",
@@ -147,7 +148,7 @@ mod tests {
         let expected = Descriptors {
             raise_to: None,
             max_sessions: 1,
-            filelimit: 1,
+            max_pending: 1,
             shortage: shortage(
                 "--max-pending-connections is 1 instead of 256: the process may open only 0 descriptors; \
                  raise its hard limit to 544 (ulimit -Hn, LimitNOFILE= of systemd)",
@@ -160,13 +161,13 @@ mod tests {
     fn connections_always_fit() {
         for open in (100..3000).step_by(7) {
             for wanted in [None, Some(1), Some(500), Some(u32::MAX)] {
-                for filelimit in [1, 256, 1_000_000] {
-                    let it = descriptors(Some(open), Some(open), wanted, filelimit);
+                for max_pending in [1, 256, 1_000_000] {
+                    let it = descriptors(Some(open), Some(open), wanted, max_pending);
                     assert!(
-                        u64::from(it.max_sessions) + u64::from(it.filelimit) + RESERVED <= open,
+                        u64::from(it.max_sessions) + u64::from(it.max_pending) + RESERVED <= open,
                         "{open} {it:?}"
                     );
-                    assert!(it.raise_to.is_none() && it.max_sessions >= 1 && it.filelimit >= 1);
+                    assert!(it.raise_to.is_none() && it.max_sessions >= 1 && it.max_pending >= 1);
                 }
             }
         }

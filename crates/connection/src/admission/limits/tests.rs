@@ -16,9 +16,9 @@ fn loopback() -> Source {
     Source::of(Ipv4Addr::LOCALHOST.into())
 }
 
-fn limits(filelimit: u32, max_sessions: u32, per_ip_limit: u32) -> Limits {
+fn limits(max_pending: u32, max_sessions: u32, per_ip_limit: u32) -> Limits {
     Limits {
-        filelimit,
+        max_pending,
         max_sessions,
         per_ip_limit: NonZeroU32::new(per_ip_limit),
         rate_limit: None,
@@ -271,7 +271,7 @@ impl Model {
         {
             return Err(Refused::PerIp);
         }
-        let evict = (self.pending() >= limits.filelimit as usize).then(|| {
+        let evict = (self.pending() >= limits.max_pending as usize).then(|| {
             let with_newcomer = |it: Source| self.count(it, false) + usize::from(it == source);
             // Of sources with as many, the new connection's comes last.
             let place = |it: &(u64, Source, bool)| (with_newcomer(it.1), it.1 != source);
@@ -312,12 +312,12 @@ fn step() -> impl Strategy<Value = Step> {
 proptest! {
     #[test]
     fn agrees_with_the_model_and_never_leaks(
-        filelimit in 1u32..8,
+        max_pending in 1u32..8,
         max_sessions in 0u32..6,
         per_ip_limit in 0u32..5,
         steps in proptest::collection::vec(step(), 0..200),
     ) {
-        let limits = limits(filelimit, max_sessions, per_ip_limit);
+        let limits = limits(max_pending, max_sessions, per_ip_limit);
         let mut limiter = new_limiter(limits);
         let mut model = Model::default();
         let mut minted = 0;
@@ -342,7 +342,7 @@ proptest! {
             }
             prop_assert_eq!(limiter.pending() as usize, model.pending());
             prop_assert_eq!(limiter.sessions() as usize, model.0.len() - model.pending());
-            prop_assert!(limiter.pending() <= filelimit && limiter.sessions() <= max_sessions);
+            prop_assert!(limiter.pending() <= max_pending && limiter.sessions() <= max_sessions);
             // No entries of closed connections remain.
             let sources: BTreeSet<Source> = model.0.iter().map(|it| it.1).collect();
             let waiting: BTreeSet<Source> = model.0.iter().filter(|it| !it.2).map(|it| it.1).collect();

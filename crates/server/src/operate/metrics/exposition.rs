@@ -28,7 +28,7 @@ impl Snapshot {
         }
 
         text.single("mles_pending_connections", "Connections that are not WebSockets, or not yet.", self.pending);
-        text.single("mles_pending_connections_limit", "The limit on connections that are not WebSockets (--max-pending-connections).", limits.filelimit);
+        text.single("mles_pending_connections_limit", "The limit on connections that are not WebSockets (--max-pending-connections).", limits.max_pending);
         text.single("mles_opening_connections", "WebSockets that have not joined a channel yet.", stats.opening);
         text.single("mles_sessions", "Members of channels, including lagging ones.", stats.sessions);
         text.single("mles_sessions_limit", "The limit on WebSockets, with and without a channel (--max-sessions).", limits.max_sessions);

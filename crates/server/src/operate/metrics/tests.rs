@@ -116,7 +116,7 @@ fn snapshot() -> Snapshot {
         pending: 20,
         threads: vec![21, 22],
         limits: Limits {
-            filelimit: 23,
+            max_pending: 23,
             max_sessions: 24,
             per_ip_limit: NonZeroU32::new(1),
             rate_limit: None,

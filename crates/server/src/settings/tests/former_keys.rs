@@ -14,7 +14,7 @@ fn the_layer_decides_and_not_the_name() {
         let file = dir.file("m.toml", format!("memory = '256MiB'\n{key} = 1"));
         let limit = |option: &str, env: &[(&str, &str)]| {
             let args = format!("--config {} {option}", file.display());
-            read_settings(&args, env).unwrap().filelimit
+            read_settings(&args, env).unwrap().max_pending
         };
         assert_eq!(limit("", &[]), 1);
         for (_, variable) in NAMES {

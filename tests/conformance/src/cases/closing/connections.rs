@@ -45,7 +45,7 @@ pub(super) fn cases() -> Vec<Case> {
 const MOST: usize = 300;
 
 /// How many connections that are no sessions a server takes by default, if it limits them.
-const FILELIMIT: u64 = 256;
+const MAX_PENDING: u64 = 256;
 
 fn has_status(response: &Response, status: u16) -> Judged {
     let came = format!("{} {}", response.status, response.text().trim());
@@ -120,9 +120,9 @@ fn just_closed(test: &mut ServerTest) -> Judged {
     let limits = test.limits();
     let is_near = test.target().is_near();
     let per_source = limits.per_ip_limit.filter(|_| !is_near);
-    let filelimit = limits.filelimit.unwrap_or(FILELIMIT);
-    let most = filelimit.min(per_source.unwrap_or(u64::MAX));
-    let is_said = limits.filelimit == Some(most);
+    let max_pending = limits.max_pending.unwrap_or(MAX_PENDING);
+    let most = max_pending.min(per_source.unwrap_or(u64::MAX));
+    let is_said = limits.max_pending == Some(most);
     let Some(most) = usize::try_from(most).ok().filter(|most| *most <= MOST) else {
         return Err(Stop::Skip(format!(
             "the server takes {most} connections, more than are opened here"

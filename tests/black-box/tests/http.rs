@@ -16,6 +16,7 @@ mod mistakes;
 mod polls;
 mod publishing;
 mod senders;
+mod strangers;
 
 suite! {
     members_get_what_is_published,

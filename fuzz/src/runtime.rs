@@ -9,8 +9,8 @@ use mles_sansio::internal::fuzz_repair_frame;
 use mles_sansio::peering::prefixes::PrefixFrame;
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{
-    Config, ConnId, DialFault, DialId, Ending, Event, Frame, Frames, GroupId, Input, Instant,
-    Nonces, Now, Output, PeerId, Role, Source, Timer, control, envelope, header, history,
+    Config, ConnId, Deadline, DialFault, DialId, Ending, Event, Frame, Frames, GroupId, Input,
+    Instant, Nonces, Now, Output, PeerId, Role, Source, control, envelope, header, history,
 };
 
 use crate::archive::Archive;
@@ -323,8 +323,10 @@ impl Runtime {
         let stats = self.node.stats();
         let members = self.conns.values().filter(|conn| conn.group.is_some());
         assert!(members.count() as u64 <= stats.sessions - stats.lagging);
-        if let Some((_, Timer::Header(conn) | Timer::Probe(conn) | Timer::KeepAlive(conn))) =
-            self.node.next_timeout()
+        if let Some((
+            _,
+            Deadline::Header(conn) | Deadline::Probe(conn) | Deadline::KeepAlive(conn),
+        )) = self.node.next_timeout()
         {
             assert!(self.conns.contains_key(&conn), "a timer of {conn} is left");
         }

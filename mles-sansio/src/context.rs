@@ -10,7 +10,6 @@ use crate::history::log::DeletionLog;
 use crate::history::stamps::Stamps;
 
 mod conn_event;
-mod deadline;
 mod expiry;
 mod ext;
 mod sink;
@@ -19,8 +18,8 @@ mod testing;
 mod timers;
 mod wall_clock;
 
+pub(crate) use crate::api::{Awaited, Deadline, Work};
 pub(crate) use conn_event::ConnEvent;
-pub(crate) use deadline::{Awaited, Deadline, Work};
 pub(crate) use sink::Sink;
 use wall_clock::WallClock;
 

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    BATCH, CloseReason, Config, ConnId, Event, LagCause, Notice, Output, Timer, Violation,
+    BATCH, CloseReason, Config, ConnId, Deadline, Event, LagCause, Notice, Output, Violation,
 };
 
 use crate::common::{World, binary, lags, lost, refusal, replayed, restored, text};
@@ -66,7 +66,7 @@ fn a_large_message_evicts_thousands() {
     loop {
         let now = count(&world);
         assert!(before - now <= BATCH);
-        if world.waits() != Some((Duration::ZERO, Timer::Relief)) {
+        if !matches!(world.waits(), Some((Duration::ZERO, Deadline::Work(_)))) {
             break;
         }
         assert!(now > 0, "nothing left to drop, and still at it");
@@ -115,7 +115,10 @@ fn an_outdated_activity_index_is_updated_in_batches() {
     let room = (6 << 20) - world.node.stats().history_bytes;
     let over = vec![0; usize::try_from(room).unwrap() - 65 + 1];
     assert_eq!(world.event(binary(4999, &over)), []);
-    assert_eq!(world.waits(), Some((Duration::ZERO, Timer::Relief)));
+    assert!(matches!(
+        world.waits(),
+        Some((Duration::ZERO, Deadline::Work(_)))
+    ));
     let steps = world.settle();
     assert!(steps.iter().all(Vec::is_empty));
     assert_eq!(steps.len(), 5000 / BATCH);

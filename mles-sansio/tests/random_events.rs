@@ -11,8 +11,8 @@ use mles_sansio::header::announcement;
 use mles_sansio::publish::Caller;
 use mles_sansio::silence::Expectations;
 use mles_sansio::{
-    Config, ConnId, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node, NodeId, Now,
-    Output, Seed, Timer, push,
+    Config, ConnId, Deadline, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node,
+    NodeId, Now, Output, Seed, push,
 };
 
 use crate::common::{FAULTS, START, open};
@@ -440,7 +440,7 @@ impl<'a> Life<'a> {
             assert!(relief || self.names.iter().all(empty), "{stats:?}");
         }
         // Closed connections have no timers.
-        if let Some((_, Timer::Header(c) | Timer::Probe(c) | Timer::KeepAlive(c))) =
+        if let Some((_, Deadline::Header(c) | Deadline::Probe(c) | Deadline::KeepAlive(c))) =
             self.node.next_timeout()
         {
             assert!(self.open.contains_key(&c.0), "a timer of {c} is left");

@@ -150,7 +150,7 @@ impl World {
             }
             "timers" => {
                 let _ = match self.waits() {
-                    Some((left, timer)) => writeln!(trace, "in {left:?}: {timer}"),
+                    Some((left, timer)) => writeln!(trace, "in {left:?}: {timer:?}"),
                     None => writeln!(trace, "none"),
                 };
             }

@@ -1,7 +1,7 @@
 //! The three methods that every runtime calls.
 
 use super::{Node, ext};
-use crate::api::{Config, Input, Instant, Now, Outputs, Seed, Timer};
+use crate::api::{Config, Input, Instant, Now, Outputs, Seed};
 use crate::bridge::Bridges;
 use crate::context::{Context, Deadline, Work};
 use crate::peering::Peering;
@@ -49,14 +49,16 @@ impl Node {
 
     /// When the next [`Event::Timeout`](crate::Event::Timeout) is due, and its purpose. The instant may be in the past.
     #[must_use]
-    pub fn next_timeout(&self) -> Option<(Instant, Timer)> {
+    pub fn next_timeout(&self) -> Option<(Instant, Deadline)> {
         if self.silence.awaits_start(&self.cx) {
-            return Some((Instant::default(), Deadline::Work(Work::Unfinished).timer()));
+            return Some((Instant::default(), Deadline::Work(Work::Unfinished)));
         }
         let timer = self.cx.out.timers.next();
         match self.subscribers.next_due() {
-            Some(at) if timer.is_none_or(|(other, _)| at < other) => Some((at, Timer::Relief)),
-            Some(_) | None => timer.map(|(at, deadline)| (at, deadline.timer())),
+            Some(at) if timer.is_none_or(|(other, _)| at < other) => {
+                Some((at, Deadline::Work(Work::Notification)))
+            }
+            Some(_) | None => timer,
         }
     }
 }

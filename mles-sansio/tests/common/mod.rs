@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use mles_sansio::{
-    CloseReason, Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, Instant, Node, NodeId,
-    Notice, Now, Output, Role, Seed, Source, Timer, Violation,
+    CloseReason, Config, ConnId, Deadline, Ending, Entry, Event, Fault, Frame, Input, Instant,
+    Node, NodeId, Notice, Now, Output, Role, Seed, Source, Violation,
 };
 
 /// The wall clock at the start, in microseconds.
@@ -137,7 +137,7 @@ impl World {
     }
 
     /// The next timer, and the time until it is due.
-    pub(crate) fn waits(&self) -> Option<(Duration, Timer)> {
+    pub(crate) fn waits(&self) -> Option<(Duration, Deadline)> {
         let (at, timer) = self.node.next_timeout()?;
         Some((at.since(self.now.mono), timer))
     }

@@ -10,8 +10,8 @@ use mles_backbone::{Opening, Support};
 use mles_sansio::history::{self, Deletion};
 use mles_sansio::peering::wire::{self, LinkFrame};
 use mles_sansio::{
-    ConnId, Ending, EntryId, Event, Frame, Input, Instant, Node, NodeId, Nonces, Notice, Now,
-    Output, PeerId, Record, Role, Source, Timer, Violation,
+    ConnId, Deadline, Ending, EntryId, Event, Frame, Input, Instant, Node, NodeId, Nonces, Notice,
+    Now, Output, PeerId, Record, Role, Source, Violation,
 };
 use siphasher::sip128::{Hasher128, SipHasher13};
 
@@ -125,7 +125,7 @@ impl Host {
         digest((self.node.digest(self.runtime.now), losses, &self.runtime))
     }
 
-    pub(crate) fn due_timer(&self) -> Option<Timer> {
+    pub(crate) fn due_timer(&self) -> Option<Deadline> {
         let (at, timer) = self.node.next_timeout()?;
         (at <= self.runtime.now.mono).then_some(timer)
     }
@@ -333,7 +333,7 @@ impl Host {
         for _ in 0..1000 {
             let input = match (self.inputs.pop_front(), self.due_timer()) {
                 (Some(input), _) => input,
-                (None, None | Some(Timer::Dial)) => return Ok(()),
+                (None, None | Some(Deadline::Dial)) => return Ok(()),
                 (None, Some(_)) => Event::Timeout.into(),
             };
             for output in Vec::from_iter(self.node.step(self.runtime.now, input)) {

@@ -1,10 +1,13 @@
-//! What the node's timers are for. A runtime sees each as the nearest [`Timer`], which cannot grow.
+//! What the node's timers are for.
 
-use crate::api::{BridgeId, ConnId, GroupId, Timer};
+use crate::api::{BridgeId, ConnId, GroupId};
 
+/// The purpose of a timer, for tests and traces. A runtime needs only the instant.
+///
 /// Deadlines of the same instant are handled in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Deadline {
+#[non_exhaustive]
+pub enum Deadline {
     /// A connection has not sent its header or its handshake (H3.1, O1.8).
     Header(ConnId),
     /// An incumbent has not answered the ping for this newcomer (J1.3).
@@ -23,6 +26,7 @@ pub(crate) enum Deadline {
     Recheck,
     /// A bridged channel has a timeout (B1).
     Bridge(BridgeId, GroupId),
+    /// A queue may have due work.
     Work(Work),
     /// The history of a channel without members may have expired (L1.3).
     Expiry,
@@ -32,7 +36,7 @@ pub(crate) enum Deadline {
 
 /// Where a joiner's older messages have to come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Awaited {
+pub enum Awaited {
     /// The upstream, or a refill of the window (W1.1, V4.4).
     Upstream,
     /// The archive, during a catch-up (V4.3).
@@ -42,7 +46,7 @@ pub(crate) enum Awaited {
 /// A queue that may have due work. The variants are only labels: each serves all queues, so those of
 /// one instant count as one. Nobody disarms them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Work {
+pub enum Work {
     /// A step has reached its limit on work, such as evictions or replays.
     Unfinished,
     /// A header waits for its check against the rules (A4.5).
@@ -53,22 +57,6 @@ pub(crate) enum Work {
     LiveStub,
     /// A watched channel may have fallen silent.
     Silence,
-}
-
-impl Deadline {
-    pub(crate) fn timer(self) -> Timer {
-        match self {
-            Self::Header(conn) => Timer::Header(conn),
-            Self::Probe(conn) => Timer::Probe(conn),
-            Self::KeepAlive(conn) => Timer::KeepAlive(conn),
-            Self::Replay(conn) => Timer::Replay(conn),
-            Self::History(conn, _) => Timer::History(conn),
-            Self::Turn(conn) => Timer::Turn(conn),
-            Self::Dial => Timer::Dial,
-            Self::Recheck => Timer::Review,
-            Self::Bridge(bridge, group) => Timer::Bridge(bridge, group),
-            Self::Work(_) | Self::Clock => Timer::Relief,
-            Self::Expiry => Timer::Expiry,
-        }
-    }
+    /// A device is due for a notification (N2.2).
+    Notification,
 }

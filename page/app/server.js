@@ -6,7 +6,6 @@ import { t } from '../text/strings.js';
 import { bytesText } from '../text/text.js';
 
 const WAIT_MS = 5000;
-const SEND_MAX = 64 * 2 ** 20; // bytes; the Rust clients of releases 0.1.0 and 0.2.0 skip a larger message
 const NEARLY_FULL = 0.75; // of the bytes of a history: the next photo may not fit
 
 /**
@@ -67,19 +66,18 @@ const givenLimits = new WeakMap(); // client -> the server's limit that it knows
 export function maxBytesOf(client) {
   if (server.maxMessage !== undefined && givenLimits.get(client) !== server.maxMessage) {
     givenLimits.set(client, server.maxMessage);
-    client.maxBytes = Math.min(server.maxMessage, SEND_MAX);
+    client.maxBytes = server.maxMessage;
   }
   return client.maxBytes;
 }
 
 /**
- * Says that a file exceeds the result of maxBytesOf(), and names the server's setting if raising it would help.
+ * Says that a file exceeds the result of maxBytesOf(), and names the server's setting.
  *
  * @param {number} most
  */
 export function tooLargeText(most) {
-  const text = t('fileTooLarge', bytesText(most));
-  return server.maxMessage >= SEND_MAX ? text : `${text} ${t('fileLimit')}`;
+  return `${t('fileTooLarge', bytesText(most))} ${t('fileLimit')}`;
 }
 
 /** Why no WebSocket opens, if the server or something in between answers. Null if nothing does. */

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 
-import { server, tooLargeText } from './server.js';
+import { maxBytesOf, server, tooLargeText } from './server.js';
 
-test('a file above the limit names the setting, unless the limit is that of the page', () => {
-  server.maxMessage = 2 ** 21;
+test('a file above the limit names the setting', () => {
   assert.match(tooLargeText(2 ** 21), /too large: 2.*operator to raise max-message/);
+});
+
+test('the page sends files up to the limit of the server', () => {
   server.maxMessage = 2 ** 27;
-  assert.doesNotMatch(tooLargeText(2 ** 26), /operator/);
+  assert.equal(maxBytesOf({ maxBytes: 0 }), 2 ** 27);
 });

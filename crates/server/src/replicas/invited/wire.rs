@@ -54,7 +54,7 @@ pub(super) struct Report {
     pub(super) stored: Option<Version>,
     /// Why the replica could not store the last copy.
     pub(super) failure: Option<String>,
-    /// A random number for each start of the replica. Version 0.4.0 sends none.
+    /// A random number for each start of the replica.
     pub(super) run: Option<u64>,
 }
 

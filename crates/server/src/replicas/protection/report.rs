@@ -113,9 +113,7 @@ impl Report {
         let Partner { name, role, .. } = partner;
         let title = format!("{} {name}", role.name());
         let Some(state) = &partner.state else {
-            let text = format!(
-                "The {title} does not say what this replica lacks. Upgrade it to 0.4.0 or later."
-            );
+            let text = format!("The {title} has not said yet what this replica lacks.");
             return Vec::from_iter(
                 (partner.is_linked && *role == Role::Upstream)
                     .then_some((Code::ReplicaUnconfirmed, text)),

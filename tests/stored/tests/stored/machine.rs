@@ -108,8 +108,13 @@ impl Machine {
 
     /// Starts a server on a free port.
     pub(crate) fn start(&self, line: &str) -> Server {
+        self.launch(line).start()
+    }
+
+    /// Prepares a server, but does not start it.
+    pub(crate) fn launch(&self, line: &str) -> Launch {
         let launch = Launch::new(&self.binary).home(&self.home);
-        launch.line(&self.expand(line)).start()
+        launch.line(&self.expand(line))
     }
 
     /// Starts the server of `mles.toml`. Its daily backups stay in the data directory.

@@ -4,6 +4,7 @@
 
 mod commit_19bd7851;
 mod commit_2a241f2c;
+mod commit_342bb58e;
 mod commit_66c5ef0b;
 mod commit_69dd6eaa;
 mod commit_b1dc5a2;

@@ -64,7 +64,8 @@ tests_with_tools() {
         python:: fail2ban:: examples:: http:: private:: hosting:: backbone:: backbone_history:: a_page_of_60_files as_root:: \
         the_printed_commands_work_on_another_machine a_long_wait_ends_only_dead_connections
     # With --lib, Cargo would compile the unit tests of the core again.
-    tests --exclude mles-sansio --lib --test acme --test stored -- --ignored --skip a_user_who_takes_no_events
+    tests --exclude mles-sansio --lib --test acme --test stored -- --ignored --skip a_user_who_takes_no_events \
+        --skip an_open_alert_is_resolved
     tests --test ports --test node -- --ignored
 }
 

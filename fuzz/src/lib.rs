@@ -2,12 +2,14 @@
 
 pub mod answer;
 mod archive;
+pub mod body;
 pub mod client;
 pub mod configuration;
 pub mod connection;
 pub mod envelope;
 pub mod invitation;
 pub mod key_file;
+pub mod last_input;
 pub mod link;
 mod memory_file;
 pub mod node;

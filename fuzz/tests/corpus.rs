@@ -145,6 +145,11 @@ fn answer() {
 }
 
 #[test]
+fn body() {
+    replay("body", fuzz::body::Run::check);
+}
+
+#[test]
 fn peers_page() {
     replay("peers_page", fuzz::peers_page::Run::check);
 }

@@ -10,14 +10,23 @@ use crate::node::deliver::Sender;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
 use crate::wire::header;
 
-/// Whether the holder of a key may write to any channel.
-#[must_use]
-pub fn may_write(node: &Node, now: Now, key: Option<&Key>) -> bool {
-    match (node.sessions.rules(), &node.cx.config.key) {
+/// Checks a request whose channel is not known yet.
+///
+/// # Errors
+///
+/// The holder of the key may write to no channel.
+pub fn check_writer(node: &Node, now: Now, key: Option<&Key>) -> Result<(), Rejection> {
+    let may_write = match (node.sessions.rules(), &node.cx.config.key) {
         (Some(rules), _) => rules.allows_writing(key, now.unix),
         (None, Some(shared)) => key.is_some_and(|key| key.digest() == shared.digest()),
         (None, None) => true,
+    };
+    if may_write {
+        return Ok(());
     }
+    let denial = key.map_or(Denial::NoKey, |_| Denial::ReadOnly);
+    let who = node.label_of(now, key)?;
+    Err(Rejection::Denied(Refusal::new(denial, who)))
 }
 
 impl Node {

@@ -8,6 +8,7 @@ use super::{ask, response};
 
 suite! {
     a_request_without_a_valid_key_is_refused_before_its_body,
+    a_key_that_only_reads_is_told_so_before_its_channel_is_known,
     deeply_nested_json_does_not_end_the_server,
 }
 
@@ -49,6 +50,16 @@ fn a_request_without_a_valid_key_is_refused_before_its_body(binary: &Binary) {
             assert!(matches!(status, 401 | 403), "{route} {key}: {status}");
         }
     }
+}
+
+fn a_key_that_only_reads_is_told_so_before_its_channel_is_known(binary: &Binary) {
+    let (server, _dir) = start(binary, &format!("reader {KEY} read alerts\n"));
+    let key = format!("Authorization: Bearer {KEY}\r\n");
+
+    let body = br#"{"topic":"alerts","message":"full"}"#;
+    let response = ask(&mut server.tls(), "POST /", &key, body);
+    assert_eq!(response.status, 403);
+    assert!(response.text().contains("This key may only read"));
 }
 
 /// JSON of almost 16 KiB, in which each string contains further arrays. With this field name,

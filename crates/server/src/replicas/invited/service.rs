@@ -10,12 +10,13 @@ use std::time::{Duration, Instant};
 use mles_common::io::file::NamedFile;
 use mles_common::io::thread::lock;
 use mles_common::tls::fingerprint;
+use serde::de::DeserializeOwned;
 
 use super::callers::{Callers, REUSED};
 use super::copy::{self, Version};
 use super::list::{self, Entry};
 use super::receipts::{self, Receipts};
-use super::wire::{Challenge, Report, Request, Terms, Update, Verdict};
+use super::wire::{Challenge, Credential, Report, Request, Terms, Update, Verdict};
 use super::{State, sha256, to_json};
 use crate::config::inventory::Inventory;
 use crate::history::base::counters::HistoryFile;
@@ -104,17 +105,21 @@ impl Replicas {
     }
 
     fn execute(&self, request: &[u8], client: IpAddr) -> Result<Vec<u8>, Refusal> {
-        match serde_json::from_slice(request).map_err(|_| Refusal::Malformed)? {
-            Request::Vouch(challenge) => self.vouch(&challenge),
-            Request::Terms { secret } => {
-                self.admit(&secret)?;
-                Ok(to_json(&Terms {
-                    archive_bytes: self.archive_bytes().unwrap_or(0),
-                    ..self.terms.clone()
-                }))
-            }
-            Request::Poll { secret, report } => {
-                let reply = self.poll(&self.admit(&secret)?, report, client);
+        // A stranger's request is parsed only into flat strings.
+        let Credential { secret } = parse(request)?;
+        let Some(secret) = secret else {
+            return self.vouch(&parse(request)?);
+        };
+        let replica = self.admit(&secret)?;
+
+        match parse(request)? {
+            Request::Vouch(_) => Err(Refusal::Malformed),
+            Request::Terms { .. } => Ok(to_json(&Terms {
+                archive_bytes: self.archive_bytes().unwrap_or(0),
+                ..self.terms.clone()
+            })),
+            Request::Poll { report, .. } => {
+                let reply = self.poll(&replica, report, client);
                 // A replica that was removed in the meantime must not get the file with the next peer key.
                 self.admit(&secret)?;
                 Ok(reply)
@@ -288,6 +293,10 @@ fn compare(present: &Version, stored: &Version, sent: Option<&Version>) -> State
     } else {
         State::PushPending
     }
+}
+
+fn parse<T: DeserializeOwned>(request: &[u8]) -> Result<T, Refusal> {
+    serde_json::from_slice(request).map_err(|_| Refusal::Malformed)
 }
 
 fn on_main_server(why: &str) -> String {

@@ -21,6 +21,12 @@ pub(super) enum Request {
     Poll { secret: String, report: Report },
 }
 
+/// The part of a [`Request`] that says who sends it. Only a [`Challenge`] has no secret.
+#[derive(Deserialize)]
+pub(super) struct Credential {
+    pub(super) secret: Option<String>,
+}
+
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Challenge {
     pub(super) name: String,
@@ -54,7 +60,7 @@ pub(super) struct Report {
     pub(super) stored: Option<Version>,
     /// Why the replica could not store the last copy.
     pub(super) failure: Option<String>,
-    /// A random number for each start of the replica.
+    /// A random number for each start of the replica, unless its system gave none.
     pub(super) run: Option<u64>,
 }
 

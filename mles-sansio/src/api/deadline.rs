@@ -36,6 +36,7 @@ pub enum Deadline {
 
 /// Where a joiner's older messages have to come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub enum Awaited {
     /// The upstream, or a refill of the window (W1.1, V4.4).
     Upstream,
@@ -46,6 +47,7 @@ pub enum Awaited {
 /// A queue that may have due work. The variants are only labels: each serves all queues, so those of
 /// one instant count as one. Nobody disarms them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub enum Work {
     /// A step has reached its limit on work, such as evictions or replays.
     Unfinished,

@@ -2,8 +2,7 @@
 //!
 //! With `secure_delete`, SQLite overwrites each row that it removes. However, a file that SQLite 3.53 or older has
 //! written can contain old copies of rows in the gap between a page's cell pointers and its cells. SQLite never reads
-//! the gap, so a scrub can fill it with zeros.
-//! The scrub writes directly to the file, and changes no other byte.
+//! the gap, so a scrub can fill it with zeros. The scrub writes directly to the file, and changes no other byte.
 
 use std::fs::File;
 use std::ops::Range;

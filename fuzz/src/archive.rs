@@ -5,9 +5,10 @@ use std::convert::Infallible;
 
 use mles_sansio::header::announces;
 use mles_sansio::history::{
-    self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, TrustedTime,
+    self, Copies, Deletion, Fetch, Fetched, GeneralLoss, Hole, HoleKind, Loss, MemoryRows,
+    Progress, StoredStamps, StoredState, StoredTime, TrustedTime,
 };
-use mles_sansio::{Input, Name, Output, Record, silence};
+use mles_sansio::{Name, Output, Record, silence};
 
 #[derive(Default)]
 pub(crate) struct Archive {
@@ -15,6 +16,7 @@ pub(crate) struct Archive {
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) stores_stamps: bool,
     channels: BTreeMap<Name, MemoryRows>,
+    general_losses: Vec<GeneralLoss>,
     trusted: Option<TrustedTime>,
     watches: BTreeMap<Name, silence::Watch>,
     unanswered: VecDeque<history::Output>,
@@ -29,6 +31,13 @@ impl Archive {
 
     fn rows(&mut self, channel: &Name) -> &mut MemoryRows {
         self.channels.entry(channel.clone()).or_default()
+    }
+
+    pub(crate) fn delete(&mut self, deletion: &Deletion) {
+        self.rows(&deletion.channel)
+            .messages
+            .retain(|record| !deletion.range.contains(record.id()));
+        self.deletions.push(deletion.clone());
     }
 
     pub(crate) fn execute(&mut self, output: &Output, unix: u64) {
@@ -46,12 +55,7 @@ impl Archive {
                     });
                 }
             }
-            Output::History(Deleted(deletion)) => {
-                self.rows(&deletion.channel)
-                    .messages
-                    .retain(|record| !deletion.range.contains(record.id()));
-                self.deletions.push((**deletion).clone());
-            }
+            Output::History(Deleted(deletion)) => self.delete(deletion),
             Output::History(history::Output::Hole { loss, .. }) => {
                 self.rows(&loss.channel).holes.push(Hole::new(
                     HoleKind::Missed,
@@ -60,6 +64,7 @@ impl Archive {
                     unix,
                 ));
             }
+            Output::History(history::Output::GeneralLoss(loss)) => self.general_losses.push(**loss),
             Output::History(history::Output::TrustedTime(time)) => self.trusted = Some(**time),
             Output::History(request @ (Fetch(_) | Commit(_) | Copy(_))) => {
                 self.unanswered.push_back(request.clone())
@@ -74,58 +79,41 @@ impl Archive {
         }
     }
 
-    /// Surrounds the inputs of a restart with those of the archive, in the order that the core requires.
+    /// Drops the requests of the former node. Returns the state for a new node that gets these messages.
     pub(crate) fn restart(
         &mut self,
-        others: Vec<Input>,
+        messages: &[(Name, Record)],
         losses: Vec<Loss>,
         stamps: Option<String>,
-    ) -> Vec<Input> {
-        use history::Input::{RestoreDeletion, RestoreLoss, RestoreSender, RestoreTime};
+    ) -> StoredState {
         if !self.is_enabled {
-            return others;
+            return StoredState::default();
         }
         self.unanswered.clear();
-        let mut inputs = vec![history::Input::Describe(Box::default()).into()];
-        inputs.extend(
-            self.watches
-                .values()
-                .map(|watch| silence::Input::Restore(watch.clone()).into()),
-        );
-        inputs.extend(
-            self.deletions
-                .iter()
-                .map(|deletion| RestoreDeletion(deletion.clone()).into()),
-        );
-        let stamp = |input: &Input| match input {
-            Input::Restore { record, .. } => record.stamp,
-            _ => 0,
-        };
-        let highest = others.iter().map(stamp).max().unwrap_or(0);
-        inputs.extend(others);
-        inputs.extend(losses.into_iter().map(|loss| RestoreLoss(loss).into()));
-        inputs.extend(self.messages().filter_map(|(channel, record)| {
-            Some(RestoreSender(channel.clone(), record.sent?).into())
-        }));
-        let newest = self
+
+        let dates = self.messages().map(|(_, record)| record.ts);
+        let newest = dates.max().unwrap_or(0);
+        let mut stored_stamps = StoredStamps::default();
+        stored_stamps.state = stamps.unwrap_or_default();
+        stored_stamps.highest = messages
+            .iter()
+            .map(|(_, record)| record.stamp)
+            .fold(newest, u64::max);
+        let senders = self
             .messages()
-            .map(|(_, record)| record.ts)
-            .max()
-            .unwrap_or(0);
-        inputs.push(
-            RestoreTime {
+            .filter_map(|(channel, record)| Some((channel.clone(), record.sent?)));
+        StoredState {
+            deletions: self.deletions.clone(),
+            losses,
+            general_losses: self.general_losses.clone(),
+            senders: senders.collect(),
+            watches: self.watches.values().cloned().collect(),
+            time: Some(StoredTime {
                 trusted: self.trusted,
                 newest,
-            }
-            .into(),
-        );
-        if self.stores_stamps {
-            let mut stored = history::StoredStamps::default();
-            stored.state = stamps.unwrap_or_default();
-            stored.highest = highest.max(newest);
-            inputs.push(history::Input::RestoreStamps(stored.into()).into());
+            }),
+            stamps: self.stores_stamps.then_some(stored_stamps),
         }
-        inputs
     }
 
     /// The answer to the oldest request, if there is one.

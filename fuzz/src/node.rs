@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use mles_sansio::header::{announcement, compose};
-use mles_sansio::{Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, NodeId};
+use mles_sansio::{
+    Config, ConnId, Ending, Entry, Event, Fault, Frame, Input, NodeId, Record, Sent, envelope,
+};
 
+use crate::recording::inputs::TOKEN;
 use crate::recording::{Recorder, kinds};
 use crate::runtime::{MARK, NAMES, Remote, Runtime, START};
 
@@ -93,7 +96,7 @@ pub enum Step {
     Timeout,
     /// The date jumps: microseconds since 1970.
     Date(#[arbitrary(with = |u: &mut Unstructured<'_>| one_of(u, &DATES))] u64),
-    /// A message of an earlier run is given back, while nobody is there.
+    /// A message of an earlier run is given back, before the first connection.
     Restore(Stored),
     /// The server is to end.
     Shutdown,
@@ -118,7 +121,7 @@ pub struct Stored {
     uid: Name,
     origin: u8,
     seq: u8,
-    /// Microseconds after the start.
+    /// Microseconds after the start. With an odd value, the message also has its sender's number.
     ts: u8,
     /// Whether it is the announcement of its uid.
     announces: bool,
@@ -239,7 +242,7 @@ impl Step {
             Self::Sleep(tenths) => runtime.sleep(Duration::from_millis(u64::from(tenths) * 100)),
             Self::Timeout => runtime.handle(Event::Timeout),
             Self::Date(date) => runtime.now.unix = date,
-            Self::Restore(stored) if runtime.node.stats().sessions == 0 => {
+            Self::Restore(stored) if !runtime.has_served => {
                 let (channel, uid) = (stored.channel.0, stored.uid.0);
                 let frame = match stored.announces {
                     true => announcement(uid, channel),
@@ -252,11 +255,13 @@ impl Step {
                     uid: uid.into(),
                     frame,
                 };
+                let mut record = Record::from(entry);
+                if stored.ts % 2 == 1 {
+                    let sender = envelope::sender(TOKEN);
+                    record.sent = Sent::parse(&format!("{sender:016x}.{}", stored.seq));
+                }
                 let channel = channel.into();
-                runtime.handle(Input::Restore {
-                    channel,
-                    record: entry.into(),
-                });
+                runtime.handle(Input::Restore { channel, record });
             }
             Self::Restore(_) => {}
             Self::Shutdown => runtime.handle(Event::Shutdown),

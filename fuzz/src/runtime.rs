@@ -40,6 +40,8 @@ pub struct Runtime {
     pub now: Now,
     /// Connections opened so far.
     pub opened: u64,
+    /// Whether the node has had a connection since its start.
+    pub(crate) has_served: bool,
     conns: BTreeMap<ConnId, Conn>,
     /// Dials that are not answered yet.
     dials: BTreeSet<PeerId>,
@@ -85,6 +87,7 @@ impl Runtime {
                 unix: START,
             },
             opened: 0,
+            has_served: false,
             conns: BTreeMap::new(),
             dials: BTreeSet::new(),
             bridge_dials: Vec::new(),
@@ -133,6 +136,7 @@ impl Runtime {
 
     fn open(&mut self, role: Role, remote: Remote) -> ConnId {
         self.opened += 1;
+        self.has_served = true;
         let conn = ConnId(self.opened);
         let reading = if remote == Remote::Bridge {
             Reading::Paused
@@ -173,10 +177,17 @@ impl Runtime {
         self.conns.clear();
         self.dials.clear();
         self.bridge_dials.clear();
+        self.has_served = false;
         let losses = self.node.losses().collect();
         let stamps = self.node.stamps();
-        let inputs = self.node.restart(has_push);
-        for input in self.archive.restart(inputs, losses, stamps) {
+        let stored = self
+            .archive
+            .restart(self.node.stored_messages(), losses, stamps);
+        let inputs = self.node.restart(self.now, Some(stored), has_push);
+        if self.archive.is_enabled {
+            self.handle(history::Input::Describe(Box::default()));
+        }
+        for input in inputs {
             self.handle(input);
         }
     }

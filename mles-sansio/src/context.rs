@@ -40,7 +40,7 @@ pub(crate) struct Context {
 
     // Extensions
     pub(crate) archive: ext::ArchiveState,
-    /// `None` until the runtime passes [`crate::history::Input::RestoreTime`].
+    /// `None` without [`crate::history::StoredState::time`].
     pub(crate) calendar: Option<Calendar>,
     pub(crate) deletions: DeletionLog,
     pub(crate) stamps: Stamps,

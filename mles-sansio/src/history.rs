@@ -11,13 +11,13 @@
 //! that have asked for `notices`, and emits [`Output::Deleted`]. Remove the matching messages
 //! from your store, and store the [`Deletion`] itself. Otherwise a peer could bring the messages back.
 //!
-//! After a restart, pass the stored deletions to the new node, then the messages, and then the
-//! [losses](crate::Node::losses). To compact a store, replace its content with
+//! After a restart, pass the stored deletions, messages and [losses](crate::Node::losses) to
+//! [`Node::restore`](crate::Node::restore). To compact a store, replace its content with
 //! [`Node::deletions`](crate::Node::deletions), [`Node::records_after`](crate::Node::records_after)
 //! and those losses. All three lists are bounded.
 //!
 //! ```
-//! use mles_sansio::history::{self, Archive, Deletion};
+//! use mles_sansio::history::{self, Archive, Deletion, StoredState};
 //! use mles_sansio::publish::Caller;
 //! use mles_sansio::{Config, Frame, Input, Instant, Name, Node, Now, Output, Record, Seed};
 //!
@@ -56,13 +56,10 @@
 //! node.step(now, history::Input::Erase(deletion)).for_each(|output| store.execute(output));
 //!
 //! // The next run has a new seed.
-//! let mut node = Node::new(config, &Seed([8; 32]));
-//! for deletion in store.deletions {
-//!     node.step(now, history::Input::RestoreDeletion(deletion)).for_each(drop);
-//! }
-//! for (channel, record) in store.messages {
-//!     node.step(now, Input::Restore { channel, record }).for_each(drop);
-//! }
+//! let stored = StoredState { deletions: store.deletions, ..StoredState::default() };
+//! let (node, _) = Node::restore(config, &Seed([8; 32]), now, stored, |add| {
+//!     store.messages.into_iter().for_each(|(channel, record)| add(channel, record));
+//! });
 //! let frames: Vec<_> = node.history("family").map(|record| &record.frame).collect();
 //! assert_eq!(frames, [&Frame::text("good night")]);
 //! ```
@@ -80,7 +77,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::Arc;
-use crate::api::{ConnId, EntryId, Name, NodeId, Record, Sent};
+use crate::api::{ConnId, EntryId, Name, NodeId, Record};
 use crate::publish::{Caller, Rejection};
 
 mod answer;
@@ -94,6 +91,7 @@ pub(crate) mod repair;
 mod retention;
 mod rows;
 pub(crate) mod stamps;
+mod stored;
 pub(crate) mod view;
 
 pub use answer::answer;
@@ -103,6 +101,7 @@ pub(crate) use fetch::Purpose;
 pub use fetch::{Archived, Fetch, FetchId, Fetched, Progress, Stub};
 pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
+pub use stored::{Restored, StoredState};
 
 // Only the server's own storage uses these items. They can change in any version.
 #[doc(hidden)]
@@ -113,6 +112,7 @@ pub use {
     fetch::{FETCH_BYTES, Survey},
     repair::{Copies, Merge, RepairStatus, Tombstone, answer_names},
     stamps::StoredStamps,
+    stored::StoredTime,
 };
 
 /// The server in the id of a hole whose messages are unknown.
@@ -171,14 +171,14 @@ pub enum RepairRole {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
-    /// A deletion that an earlier run has emitted. Restore deletions before messages.
+    /// A deletion that an earlier run has emitted. The node does not emit it again.
     RestoreDeletion(Deletion),
     /// A loss that an earlier run has reported with [`Node::losses`](crate::Node::losses), or a
-    /// message that the runtime did not store. Restore losses after messages.
+    /// message that the runtime did not store.
     RestoreLoss(Loss),
     /// Any channel may have lost messages, for example because the store was damaged (V2.5).
     #[doc(hidden)]
-    RestoreGeneralLoss(GeneralLoss),
+    GeneralLoss(GeneralLoss),
     /// Deletes a message if the caller is a moderator or the author (V3.2). The author has the
     /// `token`, or a key that is bound to the message's uid. An equal name is not enough. The answer
     /// is [`Output::Answer`].
@@ -197,17 +197,6 @@ pub enum Input {
     Fetched(Box<Fetched>),
     /// The amount of data that waits for the archive has changed.
     Backlog(Backlog),
-    /// Makes the node protect dates from a wrong clock (V8). Pass it after the stored messages, and also before them if
-    /// other inputs can arrive meanwhile. The runtime then also gets
-    /// a [`DateCorrection`](crate::DateCorrection) for all channels.
-    /// From then on, the node always has a timer, which updates the trusted time every ten minutes.
-    #[doc(hidden)]
-    RestoreTime {
-        /// The last [`Output::TrustedTime`], if an earlier run has emitted one.
-        trusted: Option<TrustedTime>,
-        /// The latest date in the archive, or 0.
-        newest: u64,
-    },
     /// The operator confirms that the clock is right. Dates that are far ahead of it are corrected.
     #[doc(hidden)]
     TrustClock {
@@ -222,8 +211,6 @@ pub enum Input {
         /// the first one, or has failed.
         last: Option<u64>,
     },
-    /// The last message of a sender that the archive contains (V7.4). Restore senders after messages, oldest first.
-    RestoreSender(Name, Sent),
     /// The archive may have lost messages or payloads, or is usable again, so it has to be compared with
     /// the peers soon. The node also offers the channels that differ.
     #[doc(hidden)]
@@ -240,16 +227,11 @@ pub enum Input {
     /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).
     #[doc(hidden)]
     CancelUpload(Box<Caller>),
-    /// The runtime stores stamps, so that a feed gets late messages even after a restart (Z3.5). Pass it after the
-    /// stored messages and losses. Then store [`Node::stamps`](crate::Node::stamps) with the first write, and again
-    /// after the shutdown. An archive also has to implement [`Rows::scan_late`] and [`Rows::removed_stamp`].
-    #[doc(hidden)]
-    RestoreStamps(Box<StoredStamps>),
     /// The store may have lost messages, so each reader that resumes from an earlier position needs a gap notice (Z3.6).
     #[doc(hidden)]
     StoreFailed,
-    /// Lets a server and its replica confirm what they have of each other (V10). Pass it before the first link, and again
-    /// when the profile changes.
+    /// Lets a server and its replica confirm what they have of each other (V10). Pass it again when the profile
+    /// changes.
     #[doc(hidden)]
     Describe(Box<protection::Profile>),
 }
@@ -268,7 +250,7 @@ pub enum Output {
         was_followed: bool,
     },
     /// A correction of dates may have hidden messages of any channel from readers (V8.3). Store
-    /// this for [`Input::RestoreGeneralLoss`].
+    /// this for [`StoredState::general_losses`].
     #[doc(hidden)]
     GeneralLoss(Box<GeneralLoss>),
     /// Read from the archive, and answer once with [`Input::Fetched`].
@@ -285,7 +267,7 @@ pub enum Output {
     Unpause(ConnId),
     /// Wait until the archive has committed the messages of a channel, and answer once with [`Input::Committed`].
     Commit(Box<Commit>),
-    /// Store this for [`Input::RestoreTime`].
+    /// Store this for [`StoredTime::trusted`].
     #[doc(hidden)]
     TrustedTime(Box<TrustedTime>),
     /// This replica has no keys, but its upstream has, so it admits no clients any more. Never serve
@@ -306,7 +288,7 @@ pub struct Commit {
     pub conn: ConnId,
     /// Its channel.
     pub channel: Name,
-    /// As in [`Sent`].
+    /// As in [`Sent`](crate::Sent).
     pub sender: u64,
     /// The number of the first message in question.
     pub first: u64,

@@ -4,8 +4,8 @@
 //! step starts their watches.
 //!
 //! The node publishes both messages itself, as the sender `mles`. A runtime with a store keeps what
-//! [`Output`] reports, and passes it back with [`Input::Restore`]. A restart then neither repeats an
-//! alarm nor forgets its recovery.
+//! [`Output`] reports, and passes it to [`Node::restore`](crate::Node::restore). A restart then
+//! neither repeats an alarm nor forgets its recovery.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -63,8 +63,6 @@ impl Expectations {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Input {
-    /// What an earlier run has reported with [`Output::Watching`].
-    Restore(Watch),
     /// End the watch of a channel that a prefix has matched, until its next message.
     Forget(Name),
 }

@@ -10,7 +10,8 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Denial, Rights, Rules};
 use mles_sansio::control::{Quota, SendRate};
 use mles_sansio::history::{
-    self, Deletion, Fetch, Fetched, MemoryRows, Progress, Retention, Retentions,
+    self, Deletion, Fetch, Fetched, MemoryRows, Progress, Retention, Retentions, StoredState,
+    StoredTime,
 };
 use mles_sansio::silence::Expectations;
 use mles_sansio::{Config, ConnId, Event, Frame, Input, Output, PeerId, Role, Seed, push};
@@ -110,10 +111,10 @@ fn configure(config: &mut Config, features: &BTreeSet<Feature>) {
     });
 }
 
-/// The input that a feature needs besides its settings.
+/// The input that a feature needs besides its settings and its stored state.
 fn enabling(feature: Feature) -> Option<Input> {
     Some(match feature {
-        Store | Rates | Silence | History | Reports | Feeds | Repair => return None,
+        Store | Rates | Silence | History | Reports | Feeds | Repair | Clock => return None,
         Keys => Input::SetRules(Arc::new(Rules::new(vec![inputs::rule(
             "",
             Rights::ReadWrite,
@@ -125,11 +126,6 @@ fn enabling(feature: Feature) -> Option<Input> {
             services: push::Services::new(vec!["push.example".into()]),
             server_id: 7,
             stored: Vec::new(),
-        }
-        .into(),
-        Clock => history::Input::RestoreTime {
-            trusted: None,
-            newest: 0,
         }
         .into(),
         Dialing => Event::Peers {
@@ -203,7 +199,15 @@ impl Run {
                 .filter_map(enabling)
                 .map(|input| (side, input)),
         );
-        let world = World::seeded(config, &Seed([side as u8; 32]));
+        let mut world = World::seeded(config, &Seed([side as u8; 32]));
+        let time = features.contains(&Clock).then(StoredTime::default);
+        world.restore_state(
+            StoredState {
+                time,
+                ..StoredState::default()
+            },
+            [],
+        );
         self.sides.push(Runtime {
             world,
             features,

@@ -215,16 +215,29 @@ impl<'a> Life<'a> {
     }
 
     fn restart(&mut self) {
-        let has_push = self.byte() % 8 < 7;
+        let choice = self.byte();
+        let has_push = choice % 8 < 7;
         self.open.clear();
         self.groups.clear();
-        let losses = self.node.losses().collect();
-        let inputs = self.node.restart(has_push);
-        self.restore_deletions();
+        let stored = self.archive.restart(self.node.losses().collect());
+        if choice >= 128 {
+            for input in self.node.restart(self.now, Some(stored), has_push) {
+                self.handle(input);
+            }
+            return;
+        }
+
+        // A runtime can also pass the same state as inputs.
+        let inputs = self.node.restart(self.now, None, has_push);
+        for deletion in stored.deletions {
+            self.handle(mles_sansio::history::Input::RestoreDeletion(deletion));
+        }
         for input in inputs {
             self.handle(input);
         }
-        self.restore_losses(losses);
+        for loss in stored.losses {
+            self.handle(mles_sansio::history::Input::RestoreLoss(loss));
+        }
     }
 
     fn payload(&mut self) -> Frame {

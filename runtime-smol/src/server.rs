@@ -36,8 +36,8 @@ pub(crate) struct Started {
 }
 
 impl Started {
-    /// The calling thread becomes the node's thread.
-    pub(crate) fn new(server: Server) -> Result<Self, String> {
+    /// The calling thread becomes the node's thread. It first waits until no other server uses the files.
+    pub(crate) fn new(mut server: Server) -> Result<Self, String> {
         let (context, incoming) = (server.context.clone(), server.incoming_budget());
         let own = Worker::new(0, server.settings(), context, incoming)?;
         own.io.connections().set_stop_timeout(server.stop_timeout());
@@ -45,7 +45,25 @@ impl Started {
         let others: Handovers = others.collect::<Result<_, _>>()?;
         let admission = server.context.admission.clone();
         let inbox = Inbox::default();
-        let (mut running, acceptors) = server.start(&inbox)?;
+
+        let mut acceptors = server.take_acceptors()?;
+        let mut listen = || {
+            for acceptor in acceptors.drain(..) {
+                let listen = own.clone().listen(acceptor, others.clone());
+                let task = async {
+                    let _vital = Vital::new();
+                    listen.await;
+                };
+                own.executor.spawn(task).detach();
+            }
+        };
+        while let Some(pause) = server.try_own_files() {
+            listen();
+            own.reactor.block_on(own.executor.run(sleep(pause)));
+        }
+        let mut running = server.start(&inbox)?;
+        listen();
+
         let stop = running.stop();
         let (worker, handovers) = (own.clone(), others.clone());
         // A task, so that it is scheduled fairly with the connections.
@@ -58,14 +76,6 @@ impl Started {
             .await;
             running
         });
-        for acceptor in acceptors {
-            let listen = own.clone().listen(acceptor, others.clone());
-            let task = async {
-                let _vital = Vital::new();
-                listen.await;
-            };
-            own.executor.spawn(task).detach();
-        }
         Ok(Self {
             own,
             node_loop,

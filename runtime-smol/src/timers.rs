@@ -72,9 +72,9 @@ fn with_timers<T>(change: impl FnOnce(&mut Timers) -> T) -> Option<T> {
     changed.ok().flatten()
 }
 
-/// Starts the timers of this thread.
+/// Starts the timers of this thread, unless it has them.
 pub(crate) fn start() {
-    TIMERS.set(Some(Timers::new()));
+    TIMERS.with_borrow_mut(|timers| _ = timers.get_or_insert_default());
 }
 
 /// Wakes the tasks whose time has come. Returns the next time.

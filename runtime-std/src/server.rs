@@ -16,7 +16,7 @@ use crate::main_loop::MainLoop;
 pub(crate) fn run(mut settings: Settings) -> Result<(), String> {
     // One thread has all sessions, whatever those for handshakes are.
     settings.threads = Some(1);
-    let server = Server::new(settings)?;
+    let mut server = Server::new(settings)?;
     let mut connections = Connections::new(0, &**server.settings());
     connections.share_budget(server.incoming_budget());
     connections.set_stop_timeout(server.stop_timeout());
@@ -24,10 +24,20 @@ pub(crate) fn run(mut settings: Settings) -> Result<(), String> {
     let main_loop = main_loop.map_err(|error| format!("cannot wait for sockets: {error}"))?;
     let handshakes = Handshakes::start(&server.context, &main_loop.inbox);
     let handshakes = handshakes.map_err(|error| format!("cannot start a thread: {error}"))?;
-    let (mut running, acceptors) = server.start(&main_loop.inbox)?;
-    for acceptor in acceptors {
-        handshakes.listen(acceptor);
+
+    let mut acceptors = server.take_acceptors()?;
+    let mut listen = || {
+        acceptors
+            .drain(..)
+            .for_each(|acceptor| handshakes.listen(acceptor))
+    };
+    while let Some(pause) = server.try_own_files() {
+        listen();
+        std::thread::sleep(pause);
     }
+    let mut running = server.start(&main_loop.inbox)?;
+    listen();
+
     main_loop.run(running.driver());
     let is_sending = running.finish();
     while is_sending() {

@@ -6,8 +6,11 @@ use std::ops::Deref;
 use std::time::Duration;
 use std::vec::Drain;
 
+use mles_sansio::history::{Restored, StoredState};
 use mles_sansio::publish::Rejection;
-use mles_sansio::{Config, ConnId, Ending, Event, Frame, GroupId, Input, Now, Output, Role, Seed};
+use mles_sansio::{
+    Config, ConnId, Ending, Event, Frame, GroupId, Input, Name, Now, Output, Record, Role, Seed,
+};
 
 /// Printed at startup.
 pub const WARNING: &str =
@@ -38,6 +41,17 @@ impl Node {
             groups: HashMap::new(),
             outputs: Vec::new(),
         }
+    }
+
+    /// The same, because an echo server has no history.
+    pub fn restore(
+        settings: Config,
+        seed: &Seed,
+        _: Now,
+        _: StoredState,
+        _: impl FnOnce(&mut dyn FnMut(Name, Record)),
+    ) -> (Self, Restored) {
+        (Self::new(settings, seed), Restored::default())
     }
 
     /// Handles an input and returns the outputs. The echo server admits everybody, and has no other features.

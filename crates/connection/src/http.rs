@@ -277,6 +277,13 @@ pub fn respond(head: &Head<'_>, availability: Availability, health: &Health) -> 
     built_in(head, path, availability, health).answer(head.method != "HEAD")
 }
 
+/// Whether a request asks for `/healthz`.
+pub(crate) fn is_health_check(head: &Head<'_>) -> bool {
+    !head.is_upgrade()
+        && matches!(head.method, "GET" | "HEAD")
+        && below_page(head).unwrap_or(head.path()) == "/healthz"
+}
+
 /// The path after `/mles`, if that is a folder of it. Page and channels are there with and without a web site, so that
 /// invitations and scripts stay valid.
 #[must_use]

@@ -100,6 +100,8 @@ enum Stage {
     Start,
     Handshake,
     Request,
+    /// The head of a request is complete, but the server waits for its files.
+    Held,
     /// The response to an upgrade is being sent.
     Upgrade {
         rest: Vec<u8>,
@@ -216,6 +218,8 @@ impl<S: Socket> Pending<S> {
             Stage::Start => return self.start(config, policy),
             Stage::Handshake => self.handshake(&mut [], policy)?,
             Stage::Request => return self.request(config, policy),
+            Stage::Held if config.health.is_waiting() => return self.hold().map(Some),
+            Stage::Held => self.begin_request(),
             Stage::Upgrade { rest, role } => {
                 send(&mut self.transport, &mut self.response)?;
                 self.transport.socket().acknowledge();
@@ -335,9 +339,28 @@ impl<S: Socket> Pending<S> {
                 self.deadline = Instant::now() + HEAD_TIMEOUT;
             }
             Some(UpgradeOutcome::Web { received }) => return Ok(Some(Progress::Web(received))),
+            Some(UpgradeOutcome::Held { received }) => {
+                self.received = received;
+                self.stage = Stage::Held;
+                self.deadline = Instant::now() + HOLD_TIMEOUT;
+            }
             Some(UpgradeOutcome::Answer { response, status }) => self.answer(response, status),
         }
         Ok(None)
+    }
+
+    /// Keeps reading, to notice a client that gives up. After a large body, that is not possible.
+    fn hold(&mut self) -> io::Result<Progress> {
+        while self.received.len() < HELD_BYTES_MAX {
+            let mut buffer = [0; READ_SIZE];
+            match self.transport.read(&mut buffer) {
+                Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
+                Ok(count) => self.received.extend_from_slice(&buffer[..count]),
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(Progress::Wait(Instant::now() + HOLD_POLL_INTERVAL))
     }
 
     fn refuse(&mut self, refusal: Refusal) {
@@ -356,6 +379,10 @@ impl<S: Socket> Pending<S> {
         let what = match self.stage {
             Stage::Request => {
                 self.refuse(Refusal::HeadTimeout);
+                return None;
+            }
+            Stage::Held => {
+                self.refuse(Refusal::Waiting);
                 return None;
             }
             Stage::Start | Stage::Handshake => "TLS handshake",
@@ -384,6 +411,13 @@ fn send<S: Socket>(transport: &mut Transport<S>, bytes: &mut Vec<u8>) -> io::Res
 
 /// Bytes for a read: more than a PROXY header has, and most requests.
 const READ_SIZE: usize = 2048;
+
+/// How long a request is held while the server waits for its files (V2.6).
+const HOLD_TIMEOUT: Duration = Duration::from_secs(30);
+const HOLD_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The rest of a held request stays in the kernel.
+const HELD_BYTES_MAX: usize = 32 * 1024;
 
 #[cfg(test)]
 mod tests;

@@ -46,6 +46,11 @@ pub enum UpgradeOutcome {
         /// All bytes received so far.
         received: Vec<u8>,
     },
+    /// The server is not ready. Pass these bytes again when it is.
+    Held {
+        /// All bytes received so far.
+        received: Vec<u8>,
+    },
     /// A response; close the connection after it.
     Answer {
         /// The bytes to send.
@@ -88,6 +93,11 @@ impl<'c> RequestHead<'c> {
             Ok(None) => return Ok(None),
             Err(refusal) => return Ok(Some(refused(refusal))),
         };
+        let is_waiting = health.is_waiting();
+        if is_waiting && !http::is_health_check(&request) {
+            let received = std::mem::take(&mut self.head);
+            return Ok(Some(UpgradeOutcome::Held { received }));
+        }
         let refusal = self.check.and_then(|check| check(&request));
         if let Some(refusal) = refusal.or_else(|| health.refusal(&request)) {
             return Ok(Some(refused(refusal)));
@@ -96,7 +106,8 @@ impl<'c> RequestHead<'c> {
             true => !request.is_upgrade_to_mles(),
             false => !request.is_upgrade() && self.router.is_some_and(|wants| wants(&request)),
         };
-        if is_for_web {
+        // The web server would keep the connection open, and would not hold its next request.
+        if is_for_web && !is_waiting {
             let received = std::mem::take(&mut self.head);
             return Ok(Some(UpgradeOutcome::Web { received }));
         }
@@ -210,7 +221,7 @@ mod tests {
                 Some(status)
             }
             UpgradeOutcome::Session { .. } => Some(101),
-            UpgradeOutcome::Web { .. } => None,
+            UpgradeOutcome::Web { .. } | UpgradeOutcome::Held { .. } => None,
         }
     }
 

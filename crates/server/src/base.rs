@@ -14,6 +14,7 @@ pub(crate) mod periodic;
 pub(crate) mod problem;
 pub(crate) mod refusals;
 pub(crate) mod service_manager;
+pub(crate) mod start_problems;
 pub mod terminal;
 pub mod text_file;
 pub mod time;

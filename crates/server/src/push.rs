@@ -47,9 +47,9 @@ pub(crate) mod store;
 mod tests;
 
 #[cfg(not(feature = "push"))]
-pub(crate) use disabled::{Push, check_files};
+pub(crate) use disabled::{Push, check_files, directory_in_use};
 #[cfg(feature = "push")]
-pub(crate) use {check::check_files, service::Push};
+pub(crate) use {check::check_files, opening::directory_in_use, service::Push};
 
 #[cfg(feature = "push")]
 const KEY_FILE: &str = "push.key";

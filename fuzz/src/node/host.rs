@@ -55,7 +55,7 @@ impl HostStep {
             }
             Self::Refuse(conn) => runtime.handle(control::Input::Refuse(id(conn))),
             Self::Lose(seconds) => {
-                runtime.handle(history::Input::RestoreGeneralLoss(GeneralLoss {
+                runtime.handle(history::Input::GeneralLoss(GeneralLoss {
                     origin: NodeId(u128::MAX),
                     number: u64::from(seconds) + 1,
                     ts: START + u64::from(seconds) * 1_000_000,

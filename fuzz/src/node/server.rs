@@ -7,9 +7,11 @@ use arbitrary::{Arbitrary, Unstructured};
 use mles_sansio::access::{Channels, Rules};
 use mles_sansio::control::{self, Filter, Quota, SendRate};
 use mles_sansio::feed::{self, Cursor};
-use mles_sansio::history::{self, Backlog, Deletion, Progress, RepairRole, Retention, Retentions};
+use mles_sansio::history::{
+    self, Backlog, Deletion, Loss, Progress, RepairRole, Retention, Retentions,
+};
 use mles_sansio::silence::{self, Expectations};
-use mles_sansio::{Config, Event, Frame, Input, Record, push};
+use mles_sansio::{Config, Event, Frame, Input, Record};
 
 use super::features::{Caller, FeatureStep, Rule, Secret};
 use super::peer::{Peer, PeerStep};
@@ -30,14 +32,15 @@ pub(super) struct Server {
     steps: List<ServerStep>,
     /// Whether the runtime stores no stamps.
     lacks_stamps: bool,
-    takeover: Option<Takeover>,
+    report: Option<Report>,
 }
 
-/// At first, another server still has the push subscriptions.
+/// The store tells the running node that a message is deleted or lost.
 #[derive(Arbitrary, Clone, Copy, Debug, PartialEq, Eq)]
-struct Takeover {
+struct Report {
+    /// This number also selects the message.
     before_step: u8,
-    succeeds: bool,
+    is_deletion: bool,
 }
 
 /// One thing that happens.
@@ -177,30 +180,14 @@ impl Server {
         self.enable_features(&mut runtime.node.next_config);
         runtime.archive.is_enabled = true;
         runtime.archive.stores_stamps = !self.lacks_stamps;
-        runtime.restart(self.takeover.is_none());
-        if self.takeover.is_some()
-            && let Input::Push(push::Input::Enable {
-                services,
-                server_id,
-                ..
-            }) = runtime.node.enable_push()
-        {
-            runtime.handle(push::Input::AwaitTakeover {
-                services,
-                server_id,
-            });
-        }
-        let first_run = runtime.node.uid();
+        runtime.restart(true);
         let mut peer = Peer::default();
+        let count = self.steps.0.len();
         for (index, step) in self.steps.0.into_iter().enumerate() {
-            if let Some(takeover) = self.takeover
-                && index == usize::from(takeover.before_step)
-                && runtime.node.uid() == first_run
+            if let Some(report) = self.report
+                && index == usize::from(report.before_step) % count
             {
-                if takeover.succeeds {
-                    runtime.handle(runtime.node.enable_push());
-                }
-                runtime.handle(push::Input::CancelTakeover);
+                report.run(runtime);
             }
             step.run(runtime, &mut peer);
             if !self.is_slow {
@@ -218,6 +205,22 @@ impl Server {
                     .find(|entry| deletion.range.contains(entry.id()));
                 assert_eq!(deleted, None, "V3.1: {deletion}");
             }
+        }
+    }
+}
+
+impl Report {
+    fn run(self, runtime: &mut Runtime) {
+        let Some((channel, record)) = archived(runtime, self.before_step) else {
+            return;
+        };
+        if self.is_deletion {
+            let deletion = Deletion::new(channel, record.id().into(), record.ts);
+            runtime.archive.delete(&deletion);
+            runtime.handle(history::Input::RestoreDeletion(deletion));
+        } else {
+            let loss = Loss::new(channel, record.origin, record.seq, record.ts);
+            runtime.handle(history::Input::RestoreLoss(loss));
         }
     }
 }

@@ -16,8 +16,9 @@ pub enum Input {
     /// A message that an earlier run has emitted with [`Output::Store`](crate::Output::Store).
     /// Restore messages in the order in which they were stored.
     ///
-    /// Restore them before the first client joins, if you can. Current members do not receive a
-    /// restored message. Later members do, and so do peers that lack it.
+    /// Restore them before the first connection, or use [`Node::restore`](crate::Node::restore).
+    /// Current members do not receive a restored message. Later members do, and so do peers that
+    /// lack it.
     Restore {
         /// The message's channel.
         channel: Name,
@@ -50,7 +51,7 @@ pub enum Input {
     History(history::Input),
     /// Block clients, or publish a message of the server itself.
     Control(control::Input),
-    /// Restore or end the watch of a channel.
+    /// End the watch of a channel.
     Silence(silence::Input),
 }
 

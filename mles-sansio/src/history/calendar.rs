@@ -84,7 +84,7 @@ pub(crate) struct Calendar {
     is_assumed: bool,
     observed_at: Instant,
     /// Both clocks at the start of this run.
-    started: Option<Now>,
+    started: Now,
     /// The latest date that the archive contains, or that the clock has shown.
     pub(crate) latest: u64,
     /// The date before the clock last ran far ahead of the trusted time.
@@ -113,70 +113,58 @@ pub(crate) struct Calendar {
 
 impl Calendar {
     /// `newest` is the latest stored date.
-    pub(crate) fn restore(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
-        self.doubted = self.doubted.or(stored.and_then(|stored| stored.doubted));
-        // A file is read again after a rolling update, and the clock may just have been set.
-        if self.started.is_some() {
-            self.observe(now);
+    pub(crate) fn new(now: Now, stored: Option<TrustedTime>, newest: u64) -> Self {
+        let mut calendar = Self {
+            doubted: stored.and_then(|stored| stored.doubted),
+            started: now,
+            latest: newest,
+            restored: newest,
+            shown: now.unix,
+            last_shown: now.unix,
+            ..Self::default()
+        };
+        if is_ahead(newest, now) {
+            calendar.doubt_stored_dates(now, stored, newest);
         }
-        self.started.get_or_insert(now);
 
-        // A jump of the clock in this run explains the dates up to `latest`.
-        let is_unexplained = is_ahead(newest, now) && newest > self.latest.saturating_add(SECOND);
-        self.latest = self.latest.max(newest);
-        self.restored = self.restored.max(newest);
-        (self.shown, self.last_shown) = (self.shown.max(now.unix), now.unix);
-        if let Some(stored) = stored.filter(|_| is_unexplained)
-            && newest > stored.date.saturating_add(AHEAD_MAX)
-        {
-            let is_back = now.unix.abs_diff(stored.date) <= AHEAD_MAX;
-            self.doubt = Some(Doubt {
-                since: stored.date,
-                until: newest,
-                lead: if is_back { stored.lead } else { 0 },
-            });
-            let since = self.doubted.map_or(stored.date, |earlier| earlier.since);
-            self.doubted = Some(DoubtedDates {
-                since: since.min(stored.date),
-                // Until the clock has caught up, each new message is a microsecond later than the one before.
-                until: newest.saturating_add(DRIFT_MAX),
-            });
-        } else if is_unexplained && self.doubt.is_none() {
-            self.unplaced = Some(newest);
-        }
-        let (known_floor, known_lead) = (self.floor, self.least_error());
         // Without a stored message, the clock cannot be wrong about anything.
         match stored.filter(|stored| newest > 0 || !is_ahead(stored.date, now)) {
-            Some(stored)
-                if (stored.date..=stored.date.saturating_add(AHEAD_MAX)).contains(&newest) =>
-            {
-                self.trust(
-                    now,
-                    TrustedTime {
-                        date: newest,
-                        ..stored
-                    },
-                )
+            Some(mut stored) => {
+                if (stored.date..=stored.date.saturating_add(AHEAD_MAX)).contains(&newest) {
+                    stored.date = newest;
+                }
+                calendar.trust(now, stored);
             }
-            Some(stored) => self.trust(now, stored),
-            None if self.trusted.is_none() && !is_ahead(self.latest, now) => {
-                self.trust(now, TrustedTime::at(now.unix));
-                (self.floor, self.is_assumed) = (now.unix, true);
+            None if !is_ahead(newest, now) => {
+                calendar.trust(now, TrustedTime::at(now.unix));
+                calendar.floor = now.unix;
+                calendar.is_assumed = true;
             }
-            // V8.1: a damaged file shows its dates only after the start.
-            None if self.is_assumed && is_unexplained => self.trusted = None,
             None => {}
         }
-        // A file is read again after a rolling update. Without a floor, a correction could make messages expire.
-        self.floor = self
-            .floor
-            .max(known_floor.min(self.trusted.map_or(0, |trusted| trusted.date)));
-        // The file may lack the error that this run has seen, and a larger one must not pass for constant.
-        if let Some(trusted) = &mut self.trusted
-            && (trusted.lead == 0 || (1..trusted.lead).contains(&known_lead))
-        {
-            trusted.lead = known_lead;
-        }
+        calendar
+    }
+
+    /// The stored dates are ahead of the clock. The trusted time may show when the error began.
+    fn doubt_stored_dates(&mut self, now: Now, stored: Option<TrustedTime>, newest: u64) {
+        let Some(stored) = stored.filter(|stored| newest > stored.date.saturating_add(AHEAD_MAX))
+        else {
+            self.unplaced = Some(newest);
+            return;
+        };
+
+        let is_back = now.unix.abs_diff(stored.date) <= AHEAD_MAX;
+        self.doubt = Some(Doubt {
+            since: stored.date,
+            until: newest,
+            lead: if is_back { stored.lead } else { 0 },
+        });
+        let since = self.doubted.map_or(stored.date, |earlier| earlier.since);
+        self.doubted = Some(DoubtedDates {
+            since: since.min(stored.date),
+            // Until the clock has caught up, each new message is a microsecond later than the one before.
+            until: newest.saturating_add(DRIFT_MAX),
+        });
     }
 
     pub(crate) fn trust(&mut self, now: Now, time: TrustedTime) {
@@ -288,9 +276,11 @@ impl Calendar {
     /// suspension looks like a jump, and makes the result too late, which hides no message from a reader.
     pub(crate) fn floor_of_run(&self, now: Now) -> Option<u64> {
         // The dates of earlier runs belong before the start.
-        let started = self.started.filter(|_| !is_ahead(self.restored, now))?;
-        let running_time = now.mono.micros_since(started.mono);
-        let has_jumped = self.latest.saturating_sub(started.unix) > running_time + AHEAD_MAX;
+        if is_ahead(self.restored, now) {
+            return None;
+        }
+        let running_time = now.mono.micros_since(self.started.mono);
+        let has_jumped = self.latest.saturating_sub(self.started.unix) > running_time + AHEAD_MAX;
         has_jumped.then(|| now.unix.saturating_sub(running_time))
     }
 
@@ -406,8 +396,7 @@ mod tests {
     }
 
     fn after(readings: &[Now]) -> Calendar {
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 0), None, 0);
+        let mut calendar = Calendar::new(at(0, 0), None, 0);
         readings.iter().for_each(|now| calendar.observe(*now));
         calendar
     }
@@ -425,8 +414,7 @@ mod tests {
     fn dates_of_earlier_runs_change_only_if_the_clock_has_shown_them() {
         let date = NOON + 500 * HOUR;
         for (shown_at_start, is_wrong) in [(0, false), (24, false), (500, true)] {
-            let mut calendar = Calendar::default();
-            calendar.restore(at(0, shown_at_start), Some(TrustedTime::at(NOON)), date);
+            let calendar = Calendar::new(at(0, shown_at_start), Some(TrustedTime::at(NOON)), date);
             assert!(!calendar.is_wrong(date, at(0, 24)));
             assert_eq!(calendar.is_wrong(date, at(0, 0)), is_wrong);
         }
@@ -440,42 +428,28 @@ mod tests {
             doubted: Some(DoubtedDates { since, until }),
             ..TrustedTime::at(NOON)
         };
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 600), Some(stored), until);
+        let mut calendar = Calendar::new(at(0, 600), Some(stored), until);
         assert_eq!(calendar.shorten_doubt(NOON + HOUR), Some(NOON + HOUR + 1));
     }
 
     /// V8.3
     #[test]
-    fn a_clock_that_is_set_just_before_a_second_reading_confirms_the_dates() {
-        let newest = NOON + 3 * HOUR;
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 0), Some(TrustedTime::at(newest)), newest);
-        assert!(calendar.doubted_dates().is_some());
+    fn a_clock_that_is_set_after_the_start_confirms_the_dates() {
+        let trusted = NOON + 3 * HOUR;
+        // A peer's clock can date the newest message slightly ahead.
+        for newest in [trusted, trusted + 2 * SECOND] {
+            let mut calendar = Calendar::new(at(0, 0), Some(TrustedTime::at(trusted)), newest);
+            assert!(calendar.doubted_dates().is_some());
 
-        calendar.restore(at(0, 3), Some(TrustedTime::at(newest)), newest);
-        calendar.observe(at(0, 3));
-        assert_eq!(calendar.doubted_dates(), None);
-    }
-
-    /// V8.3: a peer's clock has dated the newest message.
-    #[test]
-    fn a_clock_that_returns_after_a_second_reading_confirms_the_dates() {
-        let trusted = Some(TrustedTime::at(NOON + 3 * HOUR));
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 3), trusted, NOON + 3 * HOUR);
-        calendar.restore(at(0, 0), trusted, NOON + 3 * HOUR + 2 * SECOND);
-        assert!(calendar.doubted_dates().is_some());
-
-        calendar.observe(at(0, 3));
-        assert_eq!(calendar.doubted_dates(), None);
+            calendar.observe(at(0, 3));
+            assert_eq!(calendar.doubted_dates(), None);
+        }
     }
 
     /// V8.1
     #[test]
     fn an_empty_history_follows_the_clock() {
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 0), Some(TrustedTime::at(NOON + 500 * HOUR)), 0);
+        let mut calendar = Calendar::new(at(0, 0), Some(TrustedTime::at(NOON + 500 * HOUR)), 0);
         assert_eq!(calendar.next_date(at(0, 0)), NOON);
     }
 
@@ -490,17 +464,15 @@ mod tests {
     /// V8.3
     #[test]
     fn dates_stay_without_evidence_and_with_a_clock_in_1970() {
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 0), None, NOON + 9 * HOUR);
+        let calendar = Calendar::new(at(0, 0), None, NOON + 9 * HOUR);
         assert!(!calendar.is_wrong(NOON + 9 * HOUR, at(0, 0)));
-        calendar.restore(Now::default(), Some(TrustedTime::at(0)), NOON);
+        let calendar = Calendar::new(Now::default(), Some(TrustedTime::at(0)), NOON);
         assert!(!calendar.is_wrong(NOON, Now::default()));
     }
 
     #[test]
     fn the_largest_trusted_time_can_be_restored() {
-        let mut calendar = Calendar::default();
-        calendar.restore(at(0, 0), Some(TrustedTime::at(u64::MAX)), NOON);
+        let calendar = Calendar::new(at(0, 0), Some(TrustedTime::at(u64::MAX)), NOON);
         assert_eq!(calendar.overrides(at(0, 0)), Some(u64::MAX));
     }
 

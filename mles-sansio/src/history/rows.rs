@@ -177,7 +177,7 @@ pub trait Rows {
         Ok(found)
     }
 
-    /// For a runtime that [stores stamps](super::Input::RestoreStamps): like [`scan`](Self::scan) by position, but only
+    /// For a runtime that [stores stamps](super::StoredState::stamps): like [`scan`](Self::scan) by position, but only
     /// for the rows whose stamp is above their date, and with the stamp in place of the date. Rows that are dated before
     /// `floor` are left out.
     #[doc(hidden)]

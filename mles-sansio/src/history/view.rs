@@ -220,7 +220,7 @@ impl<A: Queries> View<A> {
             (true, true) => latest.min(self.window.run_start),
             (true, false) => 0,
         };
-        // The exception is a later run, which overlaps with the message's run in a rolling update.
+        // The exception is a later run that overlaps with the message's run. A file of 0.6.0 can contain such runs.
         let held = self.window.messages.iter().map(Position::of);
         let lost = self.window.losses.iter();
         let known = held.chain(lost.map(|loss| Position::new(loss.ts, loss.id())));

@@ -63,8 +63,9 @@ impl Node {
     }
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
-    pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record, noticed: Noticed) {
+    pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record) {
         let now = self.cx.now;
+        entry.stamp = entry.arrival();
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
             return self.cx.out.notice(Notice::NotRestored {
@@ -136,8 +137,11 @@ impl Node {
             let repeat = may_repeat
                 .then(|| channel.history.find_repeat(&entry))
                 .flatten();
-            let who = None;
-            let dropped = channel.store(entry, Arrival { who, noticed }, config);
+            let arrival = Arrival {
+                who: None,
+                noticed: Noticed::Earlier,
+            };
+            let dropped = channel.store(entry, arrival, config);
             if let Some(repeat) = repeat {
                 channel.history.hide(repeat);
             }

@@ -28,11 +28,9 @@ mod devices;
 mod lifetime;
 mod mentions;
 mod seen;
-mod takeover;
 
 use alarms::Alarms;
 use mentions::Mentions;
-use takeover::Requests;
 
 /// An older message causes no notification. In microseconds.
 const NEWS_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
@@ -46,8 +44,6 @@ pub(crate) struct Subscribers {
     services: Option<Services>,
     /// Marks the tags of this server (N4.2).
     server_id: u64,
-    /// Present while another server has the subscriptions.
-    takeover: Option<Requests>,
     rules: Option<Arc<Rules>>,
     devices: BTreeMap<DeviceId, Device>,
     /// Devices by [`tag_of`].
@@ -101,14 +97,8 @@ impl Subscribers {
                 self.services = Some(services);
                 self.server_id = server_id & SERVER_ID_MAX;
                 stored.into_iter().for_each(|it| self.restore(cx, it));
-                self.take_over(cx);
                 self.sweep(cx);
             }
-            Input::AwaitTakeover {
-                services,
-                server_id,
-            } => self.await_takeover(services, server_id),
-            Input::CancelTakeover => self.cancel_takeover(),
             Input::Delivered(subscription) => self.delivered(cx, &subscription),
             Input::Gone(endpoint) => self.forget(cx, &endpoint),
         }
@@ -174,10 +164,6 @@ impl Subscribers {
         self.dormant.remove(&tag.device);
         self.sessions.insert(conn, id.clone());
         *self.present.entry(id.clone()).or_default() += 1;
-        if let Some(requests) = &mut self.takeover {
-            requests.note(tag.device, &id.0, stored.joined, Some(stored));
-            return Some(tag);
-        }
         self.emit(Output::Subscribed(stored.clone()));
         self.insert(cx, &id, stored, key);
         self.heard(conn);
@@ -276,9 +262,6 @@ impl Subscribers {
 
     /// Ends a subscription at the request of its device.
     fn turn_off(&mut self, cx: &mut Context, tag: u64, endpoint: &Name) {
-        if let Some(requests) = &mut self.takeover {
-            return requests.note(tag, endpoint, cx.now.unix, None);
-        }
         // Peers see tags, so a tag alone must not end a subscription.
         let is_own = |stored: &Stored| stored.subscription.endpoint == *endpoint;
         if self.tagged(tag).is_some_and(is_own) {
@@ -404,7 +387,7 @@ impl Subscribers {
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
         let next = self.next_due().map(|at| at.micros_since(now));
         (&self.audiences, &self.sessions, &self.dormant, next).hash(state);
-        (&self.alarms, &self.takeover).hash(state);
+        self.alarms.hash(state);
         for device in self.devices.values() {
             let pause = device.not_before.micros_since(now);
             (&device.stored, device.seen, device.notified, pause).hash(state);

@@ -77,7 +77,6 @@ enum State {
 impl Watches {
     pub(crate) fn handle(&mut self, cx: &mut Context, input: Input) {
         match input {
-            Input::Restore(watch) => self.restore(cx, watch),
             Input::Forget(name) => {
                 if self.by_name.get(&name).is_some_and(|it| !it.is_exact) {
                     self.remove(cx, name);
@@ -106,7 +105,7 @@ impl Watches {
         }
     }
 
-    fn restore(&mut self, cx: &mut Context, watch: Watch) {
+    pub(crate) fn restore(&mut self, cx: &mut Context, watch: Watch) {
         let name = watch.channel;
         if name.is_empty() || !self.by_name.contains_key(&name) && !self.add(cx, &name) {
             return;

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use mles_sansio::history::{Restored, StoredState};
 use mles_sansio::{
     CloseReason, Config, ConnId, Deadline, Ending, Entry, Event, Fault, Frame, Input, Instant,
-    Node, NodeId, Notice, Now, Output, Role, Seed, Source, Violation,
+    Name, Node, NodeId, Notice, Now, Output, Record, Role, Seed, Source, Violation,
 };
 
 /// The wall clock at the start, in microseconds.
@@ -46,6 +47,23 @@ impl World {
         let mut config = self.node.config().clone();
         change(&mut config);
         self.node = Node::new(config, &self.unused_seed.expect("a node without steps"));
+    }
+
+    /// Gives the state of earlier runs to a node that has made no step.
+    pub(crate) fn restore_state(
+        &mut self,
+        stored: StoredState,
+        messages: impl IntoIterator<Item = (Name, Record)>,
+    ) -> Restored {
+        let config = self.node.config().clone();
+        let seed = self.unused_seed.take().expect("a node without steps");
+        let (node, restored) = Node::restore(config, &seed, self.now, stored, |add| {
+            for (channel, record) in messages {
+                add(channel, record);
+            }
+        });
+        self.node = node;
+        restored
     }
 
     /// A node with the default settings, except for this change.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
+use mles_sansio::history::{StoredState, StoredTime};
 use mles_sansio::publish::Caller;
 use mles_sansio::{Config, Event, Frame, GroupId, Input, Key, Name, Output, Record, auth, silence};
 use serde_json::{Value, json};
@@ -72,19 +73,26 @@ impl Server {
 
     /// Starts another node with the same store, after a pause.
     pub(super) fn restart(&mut self, pause: Duration) {
+        self.restart_with_time(pause, None);
+    }
+
+    /// The same, with what the store knows of the time.
+    pub(super) fn restart_with_time(&mut self, pause: Duration, time: Option<StoredTime>) {
         let seed = mles_sansio::Seed([u8::try_from(self.records.len() % 7).unwrap(); 32]);
         let mut world = World::seeded(self.world.node.config().clone(), &seed);
         world.now.unix = self.world.now.unix;
         world.advance(pause);
+        let watches = self.watches.values().cloned().collect();
+        let stored = StoredState {
+            watches,
+            time,
+            ..StoredState::default()
+        };
+        world.restore_state(stored, self.records.clone());
+
         let former = std::mem::replace(self, Self::without_rules(world));
-        (self.records, self.watches) = (former.records.clone(), former.watches.clone());
+        (self.records, self.watches) = (former.records, former.watches);
         self.set_rules(Vec::new());
-        for (channel, record) in former.records {
-            self.step(Input::Restore { channel, record });
-        }
-        for watch in former.watches.into_values() {
-            self.step(silence::Input::Restore(watch));
-        }
     }
 
     /// Sets these rules, and one for the key `all`.

@@ -50,9 +50,8 @@ fn a_guests_feed_keeps_its_cursor_while_the_dates_are_doubted() {
 
     let right_time = server.world.now.unix;
     server.world.now.unix -= 2 * 60 * 60 * 1_000_000;
-    server.restart(MINUTE);
     let trusted = Some(history::TrustedTime::at(right_time));
-    server.step(history::Input::RestoreTime { trusted, newest: 0 });
+    server.restart_with_time(MINUTE, Some(history::StoredTime { trusted, newest: 0 }));
     server.set_rules(vec![guest]);
     let without_cursor = server.feed("guest", "*", json!({}));
     assert_eq!(server.take(without_cursor), "gap");

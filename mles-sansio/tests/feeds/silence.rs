@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use mles_sansio::Output;
 use mles_sansio::alert::{Alert, Priority};
+use mles_sansio::history::StoredState;
 use mles_sansio::internal::sequence::{State, Version};
 use mles_sansio::silence::{self, Expectations};
 
 use super::harness::{MINUTE, Server, config, pattern};
-use crate::common::text_of;
+use crate::common::{World, text_of};
 
 const SECOND: Duration = Duration::from_secs(1);
 const NOTHING: [&str; 0] = [];
@@ -139,4 +141,21 @@ fn a_power_cut_raises_ten_alarms_each_second() {
     assert_eq!(wait(&mut server, MINUTE).len(), 1);
     assert_eq!(wait(&mut server, SECOND).len(), 10);
     assert_eq!(wait(&mut server, MINUTE).len(), 19);
+}
+
+/// V2.6, B1.2
+#[test]
+fn a_watched_channel_is_bridged_after_a_restart() {
+    let mut world = World::with(|config| {
+        config.expectations = Some(expectations());
+        config.bridges = vec!["there".into()];
+    });
+    let stored = StoredState {
+        watches: vec![silence::Watch::new("house.pump".into(), None)],
+        ..StoredState::default()
+    };
+    world.restore_state(stored, []);
+    let outputs = world.wait(SECOND);
+    let is_dial = |output: &Output| matches!(output, Output::DialBridge { .. });
+    assert!(outputs.iter().any(is_dial), "{outputs:?}");
 }

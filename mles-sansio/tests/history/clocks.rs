@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use mles_sansio::history::{Deletion, GeneralLoss, IdRange, Input, TrustedTime};
+use mles_sansio::history::{
+    Deletion, GeneralLoss, IdRange, Input, StoredState, StoredTime, TrustedTime,
+};
 use mles_sansio::{DateCorrection, Output};
 use serde_json::json;
 
@@ -15,10 +17,7 @@ pub(super) const DAY: u64 = 24 * 60 * 60 * 1_000_000;
 fn trusting(date: u64) -> Server {
     let mut server = Server::new(9);
     let trusted = Some(TrustedTime::at(date));
-    server.step(Input::RestoreTime {
-        trusted,
-        newest: START,
-    });
+    server.restore_time(trusted, START, &[]);
     server
 }
 
@@ -79,28 +78,14 @@ fn a_start_from_a_wrong_clock_hides_no_message() {
     assert_eq!(server.replay(position), "answer m2");
 }
 
-/// V8.1
-#[test]
-fn a_damaged_file_does_not_replace_a_stored_trusted_time() {
-    let mut server = trusting(START + DAY);
-    server.step(Input::RestoreTime {
-        trusted: None,
-        newest: START + 400 * DAY,
-    });
-    assert!(server.post("m1")[0].ts >= START + DAY);
-}
-
 /// V8.1, V8.3
 #[test]
-fn a_damaged_file_with_later_dates_ends_the_trust_in_the_clock() {
+fn a_damaged_file_with_later_dates_prevents_trust_in_the_clock() {
     let mut server = Server::new(9);
-    for newest in [0, START + 400 * DAY] {
-        let trusted = None;
-        server.step(Input::RestoreTime { trusted, newest });
-    }
+    server.restore_time(None, START + 400 * DAY, &[]);
     assert!(server.world.node.clock_lag(server.world.now) > Some(399 * 24 * HOUR));
 
-    // A server that still had a trusted time would correct the dates when its clock goes back.
+    // A server with a trusted time would correct the dates when its clock goes back.
     server.world.now.unix += 400 * DAY;
     server.post("m1");
     server.world.now.unix -= 400 * DAY;
@@ -143,10 +128,7 @@ fn a_correction_that_a_peer_causes_confirms_the_clock() {
 fn after_two_clock_errors() -> Server {
     let mut server = Server::new(9);
     server.world.now.unix += DAY / 12;
-    server.step(Input::RestoreTime {
-        trusted: None,
-        newest: 0,
-    });
+    server.restore_time(None, 0, &[]);
     server.post("m1");
     server.world.now.unix += DAY;
     server.post("m2");
@@ -177,10 +159,7 @@ fn a_peer_moves_no_message_before_the_run_that_accepted_it() {
 fn a_peers_old_message_keeps_its_age_if_the_error_was_constant() {
     let mut server = Server::new(9);
     server.world.now.unix += 30 * DAY;
-    server.step(Input::RestoreTime {
-        trusted: None,
-        newest: 0,
-    });
+    server.restore_time(None, 0, &[]);
     let peer = server.joined_link(A);
     server.forward(peer, &record(A, 1, 23 * DAY));
     server.world.now.unix -= 30 * DAY;
@@ -220,10 +199,7 @@ fn after_a_misdated_loss(is_clock_right: bool) -> Server {
     let mut server = Server::new(9);
     let right = server.world.now.unix;
     server.world.now.unix += DAY;
-    server.step(Input::RestoreTime {
-        trusted: Some(TrustedTime::at(START)),
-        newest: START,
-    });
+    server.restore_time(Some(TrustedTime::at(START)), START, &[]);
     if is_clock_right {
         server.world.now.unix = right;
     }
@@ -232,7 +208,7 @@ fn after_a_misdated_loss(is_clock_right: bool) -> Server {
         number: 1,
         ts: right + DAY,
     };
-    server.step(Input::RestoreGeneralLoss(loss));
+    server.step(Input::GeneralLoss(loss));
     server.world.now.unix = right;
     server.post("m1");
     server
@@ -250,6 +226,33 @@ fn a_loss_is_corrected_even_if_no_message_has_a_wrong_date() {
     }
 }
 
+/// V2.5, V8.3
+#[test]
+fn a_stored_loss_is_corrected_even_if_no_message_has_a_wrong_date() {
+    let mut server = Server::new(9);
+    server.world.now.unix += DAY;
+    let stored = StoredState {
+        general_losses: vec![GeneralLoss {
+            origin: A,
+            number: 1,
+            ts: server.world.now.unix,
+        }],
+        time: Some(StoredTime {
+            trusted: Some(TrustedTime::at(START)),
+            newest: START,
+        }),
+        ..StoredState::default()
+    };
+    server.restore_state(stored, &[]);
+    server.world.now.unix -= DAY;
+    server.post("m1");
+
+    server.world.advance(HOUR);
+    let start = server.world.now.unix;
+    server.post("m2");
+    assert_eq!(server.replay(json!({"start": start})), "answer m2");
+}
+
 /// V8.3
 #[test]
 fn a_loss_with_a_date_that_the_clock_has_never_shown_causes_no_correction() {
@@ -259,7 +262,7 @@ fn a_loss_with_a_date_that_the_clock_has_never_shown_causes_no_correction() {
         number: 1,
         ts: START + DAY,
     };
-    server.step(Input::RestoreGeneralLoss(loss));
+    server.step(Input::GeneralLoss(loss));
     server.post("m1");
     assert_eq!(correction(&server), None);
 }
@@ -268,30 +271,10 @@ fn a_loss_with_a_date_that_the_clock_has_never_shown_causes_no_correction() {
 fn without_file() -> Server {
     let mut server = Server::new(9);
     server.world.advance(HOUR / 4);
-    server.step(Input::RestoreTime {
-        trusted: None,
-        newest: 0,
-    });
+    server.restore_time(None, 0, &[]);
     server.post("m1");
     server.world.advance(HOUR / 4);
     server
-}
-
-fn time_of_file(newest: u64) -> Input {
-    let trusted = Some(TrustedTime::at(START));
-    Input::RestoreTime { trusted, newest }
-}
-
-/// V8.3
-#[test]
-fn a_file_that_is_read_during_a_jump_keeps_the_order_of_this_run() {
-    let mut server = without_file();
-    server.world.now.unix += DAY;
-    server.post("m2");
-    server.step(time_of_file(START + 400 * DAY));
-    server.world.now.unix -= DAY;
-    server.post("m3");
-    assert_eq!(server.window(), "m1 m2 m3");
 }
 
 /// V8.3

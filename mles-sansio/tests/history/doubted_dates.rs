@@ -16,11 +16,7 @@ fn after_a_jump_in_an_earlier_run() -> Server {
     server.world.advance(HOUR / 2);
     let mut trusted = TrustedTime::at(START);
     trusted.lead = DAY;
-    server.restore(record(A, 1, DAY + 7));
-    server.step(Input::RestoreTime {
-        trusted: Some(trusted),
-        newest: START + DAY + 7,
-    });
+    server.restore_time(Some(trusted), START + DAY + 7, &[record(A, 1, DAY + 7)]);
     server
 }
 
@@ -79,12 +75,8 @@ fn doubted_dates_stay_hidden_after_a_restart() {
         since: START,
         until: START + DAY + 8,
     });
+    server.restore_time(Some(trusted), START + DAY + 7, &[record(A, 1, DAY + 7)]);
     invite_guest(&mut server, START + 8);
-    server.restore(record(A, 1, DAY + 7));
-    server.step(Input::RestoreTime {
-        trusted: Some(trusted),
-        newest: START + DAY + 7,
-    });
     assert_eq!(count_for_guest(&server), 0);
 }
 
@@ -114,10 +106,12 @@ fn after_a_correction_a_later_key_reads_only_new_messages() {
 #[test]
 fn a_correction_does_not_reveal_a_date_that_is_slightly_ahead() {
     let mut server = Server::new(9);
-    server.restore(record(A, 1, DAY / 48));
-    server.restore(record(A, 2, DAY / 16));
     let trusted = Some(TrustedTime::at(START - DAY));
-    server.step(Input::RestoreTime { trusted, newest: 0 });
+    server.restore_time(
+        trusted,
+        0,
+        &[record(A, 1, DAY / 48), record(A, 2, DAY / 16)],
+    );
     invite_guest(&mut server, START + 2_000_000);
 
     server.step(Input::TrustClock { floor: 0 });
@@ -131,10 +125,7 @@ fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
     for is_confirmed_by_peer in [false, true] {
         let mut server = Server::new(9);
         server.world.now.unix += 5 * DAY / 24;
-        server.step(Input::RestoreTime {
-            trusted: None,
-            newest: 0,
-        });
+        server.restore_time(None, 0, &[]);
         server.post("m1");
         server.world.wait(4 * HOUR + HOUR / 2);
         server.post("m2");
@@ -158,11 +149,13 @@ fn a_confirmed_clock_hides_the_wrong_dates_of_the_same_run() {
 #[test]
 fn a_confirmed_clock_hides_dates_from_a_run_that_started_with_the_same_error() {
     let mut server = Server::new(9);
-    server.restore(record(A, 1, DAY / 48));
-    server.restore(record(A, 2, DAY / 12));
     server.world.now.unix += DAY / 6;
     let trusted = Some(TrustedTime::at(START - DAY / 12));
-    server.step(Input::RestoreTime { trusted, newest: 0 });
+    server.restore_time(
+        trusted,
+        0,
+        &[record(A, 1, DAY / 48), record(A, 2, DAY / 12)],
+    );
     server.world.now.unix -= DAY / 6;
 
     server.step(Input::TrustClock { floor: 0 });
@@ -174,9 +167,8 @@ fn a_confirmed_clock_hides_dates_from_a_run_that_started_with_the_same_error() {
 #[test]
 fn a_confirmed_clock_hides_nothing_if_no_message_is_ahead() {
     let mut server = Server::new(9);
-    server.restore(record(A, 1, 0));
     let trusted = Some(TrustedTime::at(START + DAY));
-    server.step(Input::RestoreTime { trusted, newest: 0 });
+    server.restore_time(trusted, 0, &[record(A, 1, 0)]);
 
     server.step(Input::TrustClock { floor: 0 });
     invite_guest(&mut server, START - DAY);
@@ -188,10 +180,7 @@ fn a_confirmed_clock_hides_nothing_if_no_message_is_ahead() {
 fn a_date_from_a_clock_that_was_always_ahead_does_not_count_as_right() {
     let mut server = Server::new(9);
     server.world.now.unix += 5 * DAY / 24;
-    server.step(Input::RestoreTime {
-        trusted: None,
-        newest: 0,
-    });
+    server.restore_time(None, 0, &[]);
     server.post("m1");
     server.world.wait(4 * HOUR + HOUR / 2);
     server.world.now.unix -= 5 * DAY / 24;
@@ -219,9 +208,8 @@ fn after_a_correction_no_doubted_date_stays_ahead_to_hide_new_messages() {
 #[test]
 fn a_wrong_trusted_time_reveals_nothing_to_a_later_key() {
     let mut server = Server::new(9);
-    server.restore(record(A, 1, 2 * DAY));
     let trusted = Some(TrustedTime::at(START + 2 * DAY));
-    server.step(Input::RestoreTime { trusted, newest: 0 });
+    server.restore_time(trusted, 0, &[record(A, 1, 2 * DAY)]);
     invite_guest(&mut server, START);
     assert_eq!(count_for_guest(&server), 0);
 
@@ -272,10 +260,7 @@ fn a_replay_from_the_archive_reports_the_doubt_too() {
         let mut server = Server::kept(9);
         let seen = record(B, 1, 5);
         server.store.records = vec![seen.clone()];
-        server.step(Input::RestoreTime {
-            trusted: Some(TrustedTime::at(START)),
-            newest: START + DAY,
-        });
+        server.restore_time(Some(TrustedTime::at(START)), START + DAY, &[]);
         invite_guest(&mut server, START + 8);
 
         let mut header = json!({"key": "guest", "start": 0, "since": seen.id().to_string()});

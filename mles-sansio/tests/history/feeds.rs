@@ -7,7 +7,7 @@ use std::time::Duration;
 use mles_sansio::Record;
 use mles_sansio::access::Rights;
 use mles_sansio::history::{
-    Archived, Hole, Input, MemoryRows, Progress, Retention, Rows, Scan, answer_feed,
+    Archived, Hole, MemoryRows, Progress, Retention, Rows, Scan, answer_feed,
 };
 use mles_sansio::{Key, NodeId, auth};
 use serde_json::json;
@@ -166,7 +166,7 @@ fn a_feed_needs_no_archive_if_the_window_suffices_or_its_watch_is_small() {
     for (limit, watch, expected) in [(9, 10_000, "m2 m3 m4 m5"), (2, 9_999, "gap m4 m5")] {
         let mut server = Server::kept(limit);
         server.configure(|archive| archive.serves_feeds = true);
-        server.step(Input::RestoreStamps(Box::default()));
+        server.store_stamps();
         server.wait(HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         server.post("m1 m2 m3 m4 m5");
@@ -183,7 +183,7 @@ fn a_late_message_that_has_expired_in_the_archive_is_a_gap() {
     for (has_late, expected) in [(false, "m2 m3 m4 m5"), (true, "gap m2 m3 m4 m5")] {
         let mut server = Server::with(config(2), Retention::For(HOUR));
         server.configure(|archive| archive.serves_feeds = true);
-        server.step(Input::RestoreStamps(Box::default()));
+        server.store_stamps();
         server.wait(2 * HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         let posted = server.post("m1 m2 m3 m4 m5");
@@ -212,7 +212,7 @@ fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
     for (origin, expected) in [(C, "m2 b2 c1 m3 m4 m5"), (B, "m2 b2 gap b1 m3 m4 m5")] {
         let mut server = Server::kept(2);
         server.configure(|archive| archive.serves_feeds = true);
-        server.step(Input::RestoreStamps(Box::default()));
+        server.store_stamps();
         server.wait(HOUR);
         let first = server.join(json!({"feed": true, "watch": 0}));
         let posted = server.post("m1 m2 m3 m4 m5");
@@ -241,8 +241,7 @@ fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
 fn a_cursor_from_a_wrong_clock_causes_a_gap() {
     const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000_000;
     let mut server = Server::new(9);
-    let (trusted, newest) = (None, 0);
-    server.step(Input::RestoreTime { trusted, newest });
+    server.restore_time(None, 0, &[]);
     let first = feed(&mut server, ROOM, 9);
     server.world.now.unix += YEAR;
     server.post("m1");

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{
-    self, Archive, Deletion, Fetch, Fetched, RepairRole, Retention, Retentions,
+    self, Archive, Deletion, Fetch, Fetched, RepairRole, Restored, Retention, Retentions,
+    StoredStamps, StoredState, StoredTime, TrustedTime,
 };
 use mles_sansio::publish::Caller;
 use mles_sansio::{
@@ -149,6 +150,35 @@ impl Server {
             groups: BTreeMap::new(),
             conns: 0,
         }
+    }
+
+    /// Restores the state and the messages of earlier runs, before the first step.
+    pub(super) fn restore_state(&mut self, stored: StoredState, records: &[Record]) -> Restored {
+        let messages = records.iter().map(|record| (ROOM.into(), record.clone()));
+        self.world.restore_state(stored, messages)
+    }
+
+    /// Restores what a store knows of the time, and its messages.
+    pub(super) fn restore_time(
+        &mut self,
+        trusted: Option<TrustedTime>,
+        newest: u64,
+        records: &[Record],
+    ) {
+        let stored = StoredState {
+            time: Some(StoredTime { trusted, newest }),
+            ..StoredState::default()
+        };
+        self.restore_state(stored, records);
+    }
+
+    /// Starts with an empty store that keeps stamps.
+    pub(super) fn store_stamps(&mut self) {
+        let stored = StoredState {
+            stamps: Some(StoredStamps::default()),
+            ..StoredState::default()
+        };
+        self.restore_state(stored, &[]);
     }
 
     /// Handles an input, and all inputs with which the runtime responds.

@@ -309,10 +309,7 @@ fn a_copy_from_the_future_holds_up_no_other_copy() {
 fn a_clock_that_is_behind_does_not_misdate_the_holes_of_a_supplier() {
     let mut server = archive(&[1], &[]);
     let later = 2 * HOUR.as_micros() as u64;
-    server.step(Input::RestoreTime {
-        trusted: Some(TrustedTime::at(START + later)),
-        newest: START + 1,
-    });
+    server.restore_time(Some(TrustedTime::at(START + later)), START + 1, &[]);
     let (peer, _) = asking(&mut server);
     let holes = format!("00000000000a.2.{}", START + later);
     server.tell(peer, copies(1, "", &holes));
@@ -382,7 +379,7 @@ fn a_copy_counts_for_its_sender_although_the_window_lacks_it() {
 #[test]
 fn a_feed_hears_of_a_copy_although_it_has_heard_of_the_hole() {
     let mut server = archive(&[], &[]);
-    server.step(Input::RestoreStamps(Box::default()));
+    server.store_stamps();
     let (other, lost) = (server.joined_link(C), record(A, 1, 1));
     server.report_lost(other, &lost);
     server.wait(SECOND / 2);

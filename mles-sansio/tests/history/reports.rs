@@ -1,7 +1,7 @@
 //! Storage reports (spec: V7).
 
 use mles_sansio::ConnId;
-use mles_sansio::history::{Input, Output, Retention};
+use mles_sansio::history::{Input, Output, Retention, StoredState};
 use serde_json::json;
 
 use super::harness::{Server, config};
@@ -86,7 +86,11 @@ fn a_restored_sender_continues_its_numbers() {
     first_run.step(text(sender, "m1"));
     let sent = first_run.store.messages()[0].sent.unwrap();
     let mut second_run = Server::kept(9);
-    second_run.step(Input::RestoreSender(ROOM.into(), sent));
+    let stored = StoredState {
+        senders: vec![(ROOM.into(), sent)],
+        ..StoredState::default()
+    };
+    second_run.restore_state(stored, &[]);
     assert_eq!(second_run.answer(json!({}))["accepted"], 1);
 }
 

@@ -1,11 +1,11 @@
 //! Expired messages, refilled windows and hidden messages (spec: V4.1, V4.2, V4.4, V4.5).
 
 use mles_sansio::access::{Rights, Rule};
-use mles_sansio::history::{Input, Progress, Retention};
+use mles_sansio::history::{Progress, Retention};
 use serde_json::json;
 
 use super::deletion::{notified, subscribe};
-use super::harness::{A, B, HOUR, SECOND, Server, caller, config, id, record, rule};
+use super::harness::{A, HOUR, SECOND, Server, caller, config, record, rule};
 use crate::common::{START, lost, text_of};
 
 /// The texts and the number of losses that the holder of a key sees over HTTP.
@@ -133,22 +133,6 @@ fn a_late_hidden_message_reaches_only_those_who_may_read_it() {
     for (conn, expected) in members {
         assert_eq!(server.take(conn), expected);
     }
-}
-
-/// V4.5, V6.6
-#[test]
-fn a_restored_hidden_message_causes_no_notice_for_a_resumed_watcher() {
-    let mut server = Server::new(9);
-    server.restore(record(A, 1, 9));
-    server.step(Input::RestoreStamps(Box::default()));
-    server.set_rules(rules(3));
-    let watcher = server.join(json!({"key": "late", "watch": 99, "since": id(A, 1)}));
-    server.take(watcher);
-
-    server.restore(record(B, 1, 2));
-    assert_eq!(server.take(watcher), "");
-    server.restore(record(B, 2, 3));
-    assert_eq!(server.take(watcher), "gap");
 }
 
 #[test]

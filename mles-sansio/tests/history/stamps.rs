@@ -2,7 +2,7 @@
 
 use mles_sansio::access::Rights;
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Loss, Retention, StoredStamps};
+use mles_sansio::history::{Input, Loss, Retention, StoredStamps, StoredState};
 use mles_sansio::internal::dated_cursor;
 use mles_sansio::{NodeId, Record, Seed, header};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use crate::common::{START, World, lost};
 
 fn start(limit: usize) -> Server {
     let mut server = Server::new(limit);
-    server.step(Input::RestoreStamps(Box::default()));
+    server.store_stamps();
     server.wait(SECOND);
     server
 }
@@ -44,21 +44,28 @@ fn state(server: &Server) -> StoredStamps {
     stored
 }
 
-/// Starts the next run with the first `count` of the two messages.
-fn restart(former: &Server, count: usize, stored: StoredStamps) -> Server {
-    let mut server = Server::new(9);
-    server.world.advance(10 * SECOND);
-    let late = former.outputs.iter().find_map(|output| {
+/// The two messages, with the stamps that a server has stored.
+fn stored_messages(server: &Server) -> [Record; 2] {
+    let late = server.outputs.iter().find_map(|output| {
         let mles_sansio::Output::Store { record, .. } = output else {
             return None;
         };
         (record.stamp > 0).then_some(record.stamp)
     });
-    for (mut record, stamp) in messages().into_iter().zip([None, late]).take(count) {
-        record.stamp = stamp.unwrap_or(0);
-        server.restore(record);
-    }
-    server.step(Input::RestoreStamps(stored.into()));
+    let mut records = messages();
+    records[1].stamp = late.unwrap_or(0);
+    records
+}
+
+/// Starts the next run.
+fn restart(records: &[Record], stamps: StoredStamps) -> Server {
+    let mut server = Server::new(9);
+    server.world.advance(10 * SECOND);
+    let stored = StoredState {
+        stamps: Some(stamps),
+        ..StoredState::default()
+    };
+    server.restore_state(stored, records);
     server
 }
 
@@ -74,7 +81,7 @@ fn resume(server: &mut Server, cursor: &Value) -> (String, Value) {
 fn a_feed_gets_a_late_message_once_even_after_a_restart() {
     let mut first = start(9);
     let cursors = forward(&mut first, &messages());
-    let mut second = restart(&first, 2, state(&first));
+    let mut second = restart(&stored_messages(&first), state(&first));
     for server in [&mut first, &mut second] {
         assert_eq!(
             resume(server, &cursors[0]),
@@ -96,15 +103,15 @@ fn a_message_that_is_not_late_has_the_same_cursor_on_all_servers() {
     assert_eq!(resume(&mut other, &cursor).0, "a1");
 }
 
-/// Z3.5, Z3.6
+/// Z3.5
 #[test]
-fn a_message_from_a_late_store_follows_the_previous_one_of_its_origin() {
-    let mut server = start(9);
-    let cursors = forward(&mut server, &messages());
-    server.restore(record(B, 2, 1_450_000));
+fn a_restored_message_follows_the_previous_one_of_its_origin() {
+    let mut first = start(9);
+    forward(&mut first, &messages());
+    let [a1, b1] = stored_messages(&first);
+    let mut second = restart(&[a1, b1, record(B, 2, 1_450_000)], state(&first));
     let time = json!(Cursor::at_time(0).to_string());
-    assert_eq!(resume(&mut server, &time).0, "a1 b1 b2");
-    assert_eq!(resume(&mut server, &cursors[1]).0, "gap");
+    assert_eq!(resume(&mut second, &time).0, "a1 b1 b2");
 }
 
 /// Z3.6
@@ -114,7 +121,7 @@ fn a_crash_causes_one_notice() {
     let mut stored = state(&first);
     stored.is_outdated = true;
     let cursors = forward(&mut first, &messages());
-    let mut second = restart(&first, 2, stored);
+    let mut second = restart(&stored_messages(&first), stored);
     let (replay, confirmed) = resume(&mut second, &cursors[0]);
     assert_eq!(replay, "gap b1");
     assert_eq!(resume(&mut second, &confirmed).0, "");
@@ -129,7 +136,7 @@ fn a_cursor_that_is_newer_than_the_store_causes_a_notice() {
     let backup = state(&first);
     let cursors = forward(&mut first, &messages());
     for stored in [backup, StoredStamps::default()] {
-        let mut second = restart(&first, 0, stored);
+        let mut second = restart(&[], stored);
         second.post("m1");
         for cursor in &cursors {
             assert_eq!(resume(&mut second, cursor).0, "gap m1");
@@ -142,7 +149,7 @@ fn a_cursor_that_is_newer_than_the_store_causes_a_notice() {
 fn a_cursor_of_an_unknown_run_also_replays_earlier_dates() {
     let mut first = start(9);
     let cursors = forward(&mut first, &messages());
-    let mut second = restart(&first, 2, StoredStamps::default());
+    let mut second = restart(&stored_messages(&first), StoredStamps::default());
     assert_eq!(resume(&mut second, &cursors[1]).0, "gap a1 b1");
 }
 
@@ -181,29 +188,10 @@ fn a_watcher_hears_of_a_message_that_its_id_has_overtaken() {
     }
 }
 
-/// V2.6, V6.6
-#[test]
-fn a_resumed_watcher_hears_of_an_older_message_from_a_late_store() {
-    let mut server = start(9);
-    forward(&mut server, &messages()[..1]);
-    let resumed = server.join(json!({"watch": 99, "since": id(A, 1), "sent": null}));
-    let dated = server.join(json!({"watch": 99, "start": START + 1_550_000, "sent": null}));
-    assert_eq!([server.take(resumed), server.take(dated)], ["", ""]);
-
-    server.restore(record(A, 1, 1_500_000));
-    assert_eq!(server.take(resumed), "", "the message is known");
-
-    server.restore(record(B, 1, 1_400_000));
-    assert_eq!([server.take(resumed), server.take(dated)], ["gap", ""]);
-
-    server.restore(record(B, 2, 1_600_000));
-    assert_eq!(server.take(resumed), "b2");
-}
-
 /// A server whose window has only the last of `a1` to `a3`. The test answers its fetches.
 fn with_slow_archive() -> Server {
     let mut server = Server::kept(1);
-    server.step(Input::RestoreStamps(Box::default()));
+    server.store_stamps();
     server.wait(SECOND);
     let peer = server.joined_link(A);
     (0..3).for_each(|index| server.forward(peer, &record(A, index + 1, 1_500_000 + index)));
@@ -229,11 +217,10 @@ fn answer_fetches(server: &mut Server) {
     }
 }
 
-/// V2.6, V4.5, V6.6
+/// V4.5, V6.6
 #[test]
 fn a_watcher_in_a_catch_up_hears_of_an_older_message_or_loss() {
-    let arrivals: [fn(&mut Server, Record); 3] = [
-        |server, record| server.restore(record),
+    let arrivals: [fn(&mut Server, Record); 2] = [
         |server, record| drop(forward(server, &[record])),
         |server, record| server.step(Input::RestoreLoss(Loss::new(ROOM.into(), B, 1, record.ts))),
     ];
@@ -281,10 +268,13 @@ fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
     alone.archive = archive(Retention::Off);
     let mut second = Server::disabled(alone.clone());
     second.world = World::seeded(alone, &Seed([8; 32]));
-    if let Some(seq) = lost {
-        second.step(Input::RestoreLoss(Loss::new(ROOM.into(), run, seq, START)));
-    }
-    second.step(Input::RestoreStamps(stored.into()));
+    let loss = lost.map(|seq| Loss::new(ROOM.into(), run, seq, START));
+    let stored = StoredState {
+        losses: Vec::from_iter(loss),
+        stamps: Some(stored),
+        ..StoredState::default()
+    };
+    second.restore_state(stored, &[]);
     second.answer(json!({"since": id(run, 2)}))["gap"] == true
 }
 

@@ -6,7 +6,6 @@ mod limits;
 mod random_runs;
 mod seen;
 mod servers;
-mod takeover;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,40 +49,21 @@ impl Host {
     }
 
     fn with_file(world: World, file: Vec<Stored>) -> Self {
-        let mut host = Self::without_push(world);
-        host.enable(file);
-        host
-    }
-
-    /// A server whose predecessor still has the subscriptions.
-    fn waiting(world: World) -> Self {
-        let mut host = Self::without_push(world);
-        host.input(Input::AwaitTakeover {
-            services: Services::new(vec!["push.example".into()]),
-            server_id: SERVER_ID,
-        });
-        host
-    }
-
-    fn without_push(world: World) -> Self {
-        Self {
+        let mut host = Self {
             world,
             stored: Vec::new(),
-            file: Vec::new(),
+            file: file.clone(),
             log: Vec::new(),
             notified: Vec::new(),
             last: Vec::new(),
             conns: 100,
-        }
-    }
-
-    fn enable(&mut self, file: Vec<Stored>) {
-        self.file.clone_from(&file);
-        self.input(Input::Enable {
+        };
+        host.input(Input::Enable {
             services: Services::new(vec!["push.example".into()]),
             server_id: SERVER_ID,
             stored: file,
         });
+        host
     }
 
     fn input(&mut self, input: impl Into<mles_sansio::Input>) {

@@ -161,27 +161,3 @@ fn local_messages_count_after_the_clock_was_set_back() {
     host.say("bob", "", "hello");
     assert_eq!(host.take(), ["phone room bob: hello (1)"]);
 }
-
-/// N1.5, N4.2
-#[test]
-fn a_device_that_moves_on_during_a_takeover_loses_its_subscription() {
-    let mut node = Linked::new(open_peering());
-    let mut host = Host::waiting(node.world);
-    host.join("alice", "room", "", &member("phone"));
-    node.world = host.world;
-    node.link_above(1, A, &[]);
-    let said = sent_to(&node.receive(1, &join(A, "room", &[])), 1);
-    assert!(said.concat().contains(&tag(SERVER_ID)), "{said:?}");
-    let later = node.world.now.unix + 10;
-    assert!(!ends(
-        &mut node,
-        1,
-        &tag(8),
-        later,
-        &announcement("alice", "room")
-    ));
-    assert_eq!(
-        Host::with_file(node.world, Vec::new()).log,
-        ["phone room Ended(Moved)"]
-    );
-}

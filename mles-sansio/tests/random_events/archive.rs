@@ -6,7 +6,7 @@ use std::time::Duration;
 use mles_sansio::access::Channels;
 use mles_sansio::history::{
     Archived, Backlog, Deletion, Fetch, Fetched, Input, Loss, Output, Progress, Retention,
-    Retentions,
+    Retentions, StoredState,
 };
 use mles_sansio::{Name, Record};
 
@@ -63,6 +63,16 @@ impl Archive {
         }
     }
 
+    /// Drops the requests of the former node. Returns the state for the next one.
+    pub(super) fn restart(&mut self, losses: Vec<Loss>) -> StoredState {
+        self.fetches.clear();
+        StoredState {
+            deletions: self.deletions.clone(),
+            losses,
+            ..StoredState::default()
+        }
+    }
+
     /// The answer includes deleted messages, as if the deletion had not reached the archive yet.
     fn answer(&self, fetch: &Fetch, at_end: Progress) -> Fetched {
         let is_wanted = |(channel, record): &&(Name, Record)| {
@@ -100,20 +110,6 @@ impl Life<'_> {
             retentions: Arc::new(retentions),
             ..Default::default()
         })
-    }
-
-    /// The first inputs of a new node.
-    pub(super) fn restore_deletions(&mut self) {
-        self.archive.fetches.clear();
-        for deletion in self.archive.deletions.clone() {
-            self.handle(Input::RestoreDeletion(deletion));
-        }
-    }
-
-    pub(super) fn restore_losses(&mut self, losses: Vec<Loss>) {
-        for loss in losses {
-            self.handle(Input::RestoreLoss(loss));
-        }
     }
 
     pub(super) fn history_step(&mut self) {

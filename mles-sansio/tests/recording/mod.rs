@@ -3,6 +3,7 @@
 
 use std::ops::Deref;
 
+use mles_sansio::history::StoredState;
 use mles_sansio::push::{self, Services, Stored, Subscription};
 use mles_sansio::{Config, Input, Name, Node, Now, Output, Record, Seed};
 
@@ -21,15 +22,26 @@ pub(crate) struct Step {
     outputs: Vec<Output>,
 }
 
+/// The arguments of [`Node::restore`] that come from the runtime's clock and store.
+struct Start {
+    now: Now,
+    stored: StoredState,
+    messages: Vec<(Name, Record)>,
+}
+
 /// A node, its steps, and what a server stores for the next start.
 pub(crate) struct Recorder {
     node: Node,
     /// The settings after the next restart.
     pub(crate) next_config: Config,
     seed: Seed,
+    /// `None` if the node has started empty.
+    start: Option<Start>,
     pub(crate) steps: Vec<Step>,
     /// The index of the first step after the last restart.
     first_step: usize,
+    /// A run may have no step, and the next run still needs a new seed.
+    restarts: u64,
     permissions: Permissions,
     records: Vec<(Name, Record)>,
     subscriptions: Vec<Stored>,
@@ -50,8 +62,10 @@ impl Recorder {
             node: Node::new(config.clone(), &seed),
             next_config: config,
             seed,
+            start: None,
             steps: Vec::new(),
             first_step: 0,
+            restarts: 0,
             permissions: Permissions::default(),
             records: Vec::new(),
             subscriptions: Vec::new(),
@@ -126,24 +140,59 @@ impl Recorder {
         Some(push::Input::Delivered(subscription).into())
     }
 
-    /// Replaces the node, as after a crash. Returns the inputs with which a server starts.
-    pub(crate) fn restart(&mut self, has_push: bool) -> Vec<Input> {
+    /// The messages that a restart restores.
+    pub(crate) fn stored_messages(&self) -> &[(Name, Record)] {
+        &self.records[self.records.len().saturating_sub(RESTORED_MAX)..]
+    }
+
+    /// Replaces the node, as after a crash. Returns the inputs with which a server starts. Without
+    /// `stored`, the node starts empty, and those inputs include the messages.
+    pub(crate) fn restart(
+        &mut self,
+        now: Now,
+        stored: Option<StoredState>,
+        has_push: bool,
+    ) -> Vec<Input> {
         self.check_replay();
         self.first_step = self.steps.len();
+        self.restarts += 1;
         self.seed.0[..8].copy_from_slice(&(self.first_step as u64).to_le_bytes());
-        self.node = Node::new(self.next_config.clone(), &self.seed);
+        self.seed.0[8..16].copy_from_slice(&self.restarts.to_le_bytes());
+        self.start = stored.map(|stored| Start {
+            now,
+            stored,
+            messages: self.stored_messages().to_vec(),
+        });
+        self.node = self.new_node(self.next_config.clone());
+
         let rules = std::mem::take(&mut self.permissions).rules;
         let mut inputs = Vec::from_iter(rules.map(Input::SetRules));
         inputs.extend(has_push.then(|| self.enable_push()));
-        let newest = &self.records[self.records.len().saturating_sub(RESTORED_MAX)..];
-        let restore = |(channel, record)| Input::Restore { channel, record };
-        inputs.extend(newest.iter().cloned().map(restore));
+        if self.start.is_none() {
+            let restore = |(channel, record)| Input::Restore { channel, record };
+            inputs.extend(self.stored_messages().iter().cloned().map(restore));
+        }
         inputs
+    }
+
+    /// The node of this run, before its first step.
+    fn new_node(&self, config: Config) -> Node {
+        let Some(start) = &self.start else {
+            return Node::new(config, &self.seed);
+        };
+        let stored = start.stored.clone();
+        let (node, restored) = Node::restore(config, &self.seed, start.now, stored, |add| {
+            for (channel, record) in start.messages.iter().cloned() {
+                add(channel, record);
+            }
+        });
+        assert_eq!(restored.read, start.messages.len() as u64);
+        node
     }
 
     /// Checks that the recorded inputs give the same outputs on a new node (P8).
     pub(crate) fn check_replay(&self) {
-        let mut node = Node::new(self.node.config().clone(), &self.seed);
+        let mut node = self.new_node(self.node.config().clone());
         for step in &self.steps[self.first_step..] {
             let outputs: Vec<_> = node.step(step.now, step.input.clone()).collect();
             assert_eq!(outputs, step.outputs, "P8: {:?}", step.input);

@@ -68,7 +68,8 @@ impl Failure {
 
 impl Server {
     /// Starts a server with the command-line options of `mles`, which can include `--config`. Variables that begin with
-    /// `MLES_` are ignored. The call blocks until the server has read its history file and accepts connections.
+    /// `MLES_` are ignored. The call blocks until the server has read its history file and accepts connections. If
+    /// another server uses that file, the call first waits until that server has stopped.
     ///
     /// # Errors
     /// An option is invalid, or the server can't start. The text has one line for each error.

@@ -1,12 +1,13 @@
 //! Starting a server.
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::{Binary, Ended, PEER_KEY, Process, Server, TempDir, fingerprint, tls};
+use crate::{Binary, Ended, PEER_KEY, Process, Server, TempDir, fingerprint, tls, unused_port};
 
 /// How a server is to be started.
 #[derive(Debug)]
@@ -137,6 +138,16 @@ impl Launch {
     #[must_use]
     pub fn start(self) -> Server {
         listening(self.begin())
+    }
+
+    /// Starts a server on a free port, and returns when it waits for the files of another server.
+    #[must_use]
+    pub fn start_waiting(self) -> Server {
+        let port = unused_port();
+        let mut server = self.line(&format!("--port {port}")).begin();
+        server.wait_for_warning(&["another server uses", "waiting"]);
+        server.addresses = vec![(Ipv4Addr::LOCALHOST, port).into()];
+        server
     }
 
     /// Starts a server on a free port. It does not know its addresses before it is [`listening`].

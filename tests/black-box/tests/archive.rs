@@ -27,6 +27,7 @@ mod restores;
 mod revivals;
 mod routes;
 mod servers;
+mod start;
 mod status;
 
 const ADMIN: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";

@@ -107,7 +107,9 @@ fn a_certificate_that_cannot_be_kept(binary: &Binary) {
         let server = launch.start();
         server.assert_serves();
         server.wait_for_warning(&["is lost when the server stops"]);
-        assert_eq!(server.log().count(" WARN "), 1);
+        server.wait_for_warning(&["Notifications are off"]);
+        server.wait_for_warning(&["Commands can't reach the server"]);
+        assert_eq!(server.log().count(" WARN "), 3);
     }
 }
 

@@ -120,7 +120,10 @@ fn the_socket_belongs_to_one_live_server(binary: &Binary) {
     let start = || Launch::new(binary).args(&["--control", path]).start();
     let owner = start();
     let other = start();
-    other.wait_for_warning(&["no control socket", "another server is using it"]);
+    other.wait_for_warning(&[
+        "Commands can't reach the server",
+        "another server is using it",
+    ]);
     other.stop().assert_code(0);
     say(&owner, "alice", "club", "hello");
     let args = ["erase", "--name", "alice", "--yes", "--control", path];
@@ -137,7 +140,7 @@ fn a_long_path_is_only_a_warning(binary: &Binary) {
     let folder = TempDir::new();
     let path = folder.path().join("x".repeat(120));
     let server = Server::start(binary, &format!("--control {}", path.display()));
-    server.wait_for_warning(&["no control socket", "too long"]);
+    server.wait_for_warning(&["Commands can't reach the server", "too long"]);
     server.assert_serves();
 }
 

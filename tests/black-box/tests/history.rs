@@ -23,7 +23,6 @@ black_box::shared!(
     opens_version_1,
     a_file_that_does_not_fit_into_memory_causes_a_warning,
     no_file_stops_the_server,
-    a_disk_that_comes_later,
     a_full_disk,
     a_command_shows_and_deletes,
     an_export_is_safe_for_terminals,
@@ -233,29 +232,6 @@ fn no_file_stops_the_server(binary: &Binary) {
         server.assert_serves();
         server.stop().assert_code(0);
     }
-}
-
-/// What is on it is read then, and nothing of it is lost.
-fn a_disk_that_comes_later(binary: &Binary) {
-    let home = TempDir::new();
-    let (away, place) = (home.path().join("away"), home.path().join("place"));
-    std::fs::create_dir(&away).unwrap();
-    let start = |folder: &Path| launch(binary, folder).start();
-    let server = start(&away);
-    say(&server, &["old".into()]);
-    server.stop().assert_code(0);
-
-    let server = start(&place);
-    let mut bob = server.join("bob", "room");
-    bob.send_and_settle("new");
-    std::fs::rename(away, &place).unwrap();
-    server.log().wait_for("it is complete again");
-    assert_eq!(server.history("room"), ["old", "new"]);
-    // Members do not get restored messages.
-    bob.expect([header("reader", "room")]);
-    drop(bob);
-    server.stop().assert_code(0);
-    assert_eq!(start(&place).history("room"), ["old", "new"]);
 }
 
 /// The command also finds a channel whose name is typed with a combining accent.

@@ -19,7 +19,7 @@ use service::Service;
 suite! {
     a_phone_is_notified_and_an_open_laptop_is_not,
     subscriptions_survive_a_restart,
-    a_rolling_update_takes_over_push_and_the_control_socket,
+    a_rolling_update_keeps_push_and_the_control_socket,
     #[ignore = "waits for a fixed timeout: run by .ci/run deep"]
     a_service_that_hangs_leaves_time_for_others,
 }
@@ -363,7 +363,7 @@ fn files_that_are_damaged_or_in_use(binary: &Binary) {
         fs::write(path, &whole[..100]).unwrap();
         without_push(&[path.to_str().unwrap(), "is damaged"]);
         let check = Launch::new(binary).home(&home).line("--check-config").run();
-        let warning = format!("warning: no push notifications: '{}' is", path.display());
+        let warning = format!("warning: notifications are off: '{}' is", path.display());
         assert!(
             check.stderr.concat().contains(&warning),
             "{:?}",
@@ -374,7 +374,7 @@ fn files_that_are_damaged_or_in_use(binary: &Binary) {
     }
     fs::remove_file(&paths[0]).unwrap();
     let server = service.launch(binary).home(&home).start();
-    server.wait_for_warning(&["push.key' was missing"]);
+    server.wait_for_warning(&["The key for notifications was lost", "push.key"]);
     wait_for_metric(&server, "mles_push_subscriptions 1");
 
     let server = Launch::new(binary)
@@ -384,7 +384,7 @@ fn files_that_are_damaged_or_in_use(binary: &Binary) {
     assert_eq!(status_of_key(&server), 404);
 }
 
-fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
+fn a_rolling_update_keeps_push_and_the_control_socket(binary: &Binary) {
     let (service, volume) = (Service::new(), black_box::TempDir::new());
     let socket = volume.path().join("control").display().to_string();
     let launch = || {
@@ -393,13 +393,10 @@ fn a_rolling_update_takes_over_push_and_the_control_socket(binary: &Binary) {
             .line(&format!("--keep 1y --control {socket}"))
     };
     let old = launch().start();
-    let new = launch().home(old.home()).start();
+    let new = launch().home(old.home()).start_waiting();
     subscribe(&old, "garden", service.member("phone"));
-    subscribe(&new, "shed", service.member("tablet"));
-    assert_eq!(status_of_key(&new), 503);
     old.stop().assert_code(0);
-    new.log().wait_for("took over the push notifications");
-    new.log().wait_for("took over the control socket");
+    subscribe(&new, "shed", service.member("tablet"));
     black_box::Tool::start(binary, &["who", "--control", &socket], &[])
         .wait()
         .assert_code(0);

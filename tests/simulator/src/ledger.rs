@@ -330,17 +330,6 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    /// A deletion may have included the messages with these ids.
-    pub(crate) fn allow_deletion(&mut self, channel: usize, ids: &[Id], now: Time) {
-        for message in &mut self.messages {
-            if message.channel == channel
-                && message.copies.iter().any(|copy| ids.contains(&copy.id))
-            {
-                message.deleted_at.get_or_insert(now);
-            }
-        }
-    }
-
     /// The operator has read `pages`, and has then deleted messages on that server.
     pub(crate) fn erase(&mut self, pages: usize, erasure: Erasure, is_stored: bool, now: Time) {
         let Reader {

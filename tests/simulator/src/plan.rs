@@ -233,7 +233,7 @@ actions! {
     StalledDisk: Server "has a stalled disk for TIME",
     ClockAhead: Server "has a clock that is ERROR ahead for TIME",
     ClockBehind: Server "has a clock that is ERROR behind for TIME",
-    Overlap: Server "overlaps with its successor for TIME",
+    RollingUpdate: Server "gets a successor, and stops after TIME",
     Restore: Server "restarts from its backup",
     Wipe: Server "restarts with an empty disk",
     ToggleKeep: Server "restarts with keep turned off, or on again",
@@ -254,7 +254,7 @@ actions! {
 impl Action {
     /// Whether a server can lose messages by it, or be unable to tell whether it has.
     pub(crate) fn causes_doubt(self) -> bool {
-        self >= Self::Crash
+        self >= Self::Crash && self != Self::RollingUpdate
     }
 }
 

@@ -16,6 +16,7 @@ use network::Pipe;
 use processes::Process;
 use recording::Recording;
 use servers::Server;
+use updates::Update;
 use watchers::Watcher;
 
 mod actions;
@@ -35,6 +36,7 @@ mod protection;
 mod recording;
 mod requests;
 mod servers;
+mod updates;
 mod watchers;
 
 /// A run with more events is in a loop.
@@ -76,10 +78,12 @@ enum Event {
     NodeTimer(usize),
     Writer(usize),
     Reader(usize),
-    Stop(usize),
+    EndUpdate(usize),
+    Restart(usize),
     Start(usize),
     MemberTimer(usize),
     EndWatch(usize),
+    JudgeUpdate(usize),
 }
 
 struct World<'a> {
@@ -98,6 +102,7 @@ struct World<'a> {
     open_pipes: BTreeSet<usize>,
     members: Vec<Member>,
     watchers: Vec<Watcher>,
+    updates: Vec<Update>,
     /// By server.
     ports: BTreeMap<usize, Port>,
     ledger: Ledger<'a>,
@@ -212,6 +217,7 @@ impl<'a> World<'a> {
             open_pipes: BTreeSet::new(),
             members: Vec::new(),
             watchers: Vec::new(),
+            updates: Vec::new(),
             ports: BTreeMap::new(),
             ledger: Ledger::new(setup),
             traffic: (setup.properties != Properties::History).then(Traffic::default),
@@ -270,11 +276,13 @@ impl<'a> World<'a> {
                 Event::NodeTimer(process) => self.fire_node_timer(process),
                 Event::Writer(process) => self.step_writer(process),
                 Event::Reader(process) => self.step_reader(process),
-                Event::Stop(process) => self.stop_process(process),
+                Event::Restart(process) => self.restart_for_file(process),
+                Event::EndUpdate(update) => self.end_update(update),
                 Event::Start(server) if self.servers[server].process.is_some() => {}
                 Event::Start(server) => self.start_process(server),
                 Event::MemberTimer(member) => self.fire_member_timer(member),
                 Event::EndWatch(watcher) => self.end_watch(watcher),
+                Event::JudgeUpdate(update) => self.judge_update(update),
             }
             self.end_moment();
         }

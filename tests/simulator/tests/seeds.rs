@@ -70,19 +70,8 @@ fn a_second_power_cut_leaves_a_damaged_log_as_it_is() {
 }
 
 #[test]
-fn a_clock_that_falls_behind_during_a_rolling_update_leaves_no_doubt() {
-    simulate_one(1_799_413_002_818);
-}
-
-#[test]
-fn a_feed_gets_a_message_whose_copies_two_runs_have_received_in_reverse() {
-    simulate_one(1_799_413_004_551);
-    simulate_one(1_799_414_578_306);
-}
-
-#[test]
-fn a_second_reading_of_the_file_keeps_the_known_error_of_the_clock() {
-    simulate_one(1_799_414_579_380);
+fn a_base_client_gets_every_message_of_a_rolling_update() {
+    simulate_one(14);
 }
 
 #[test]

@@ -109,10 +109,15 @@ impl Acceptor {
             return Attempt::Closed;
         }
         let sessions = || self.admission.sessions();
+        // The warm-up begins when the server is ready. Until then, held connections must not delay `/healthz`.
+        let is_waiting = self.admission.health.is_waiting();
+        if let Some(warm_up) = self.warm_up.as_mut().filter(|_| is_waiting) {
+            *warm_up = WarmUp::new(Instant::now(), warm_up.period);
+        }
         self.warm_up
             .take_if(|it| it.has_ended(Instant::now(), sessions));
         let is_full = || self.admission.pending() >= self.admission.limits.max_pending.max(1);
-        if self.warm_up.is_some() && is_full() {
+        if self.warm_up.is_some() && !is_waiting && is_full() {
             return Attempt::Pause(PATIENT_PAUSE);
         }
         // Each of them still has a descriptor.

@@ -1,7 +1,7 @@
 //! The responses that describe the server: `/healthz` and `/mles/push-key`.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use mles_common::io::thread::lock;
@@ -21,15 +21,15 @@ pub struct Health {
     pub(crate) lacks_page: bool,
     /// Whether the server has no keys, and only this machine can reach it.
     is_local: bool,
+    /// Whether the server waits until another server has released its files.
+    is_waiting: AtomicBool,
     links: AtomicU64,
     upstreams: AtomicU64,
     hops: AtomicU64,
     /// Header lines that describe the server.
     fields: String,
-    /// In base64url, if the server sends push notifications.
-    push_key: OnceLock<String>,
-    /// The value of the header `Mles-Push-Services`.
-    push_services: OnceLock<String>,
+    /// If the server sends push notifications: its key in base64url, and the header `Mles-Push-Services`.
+    push: OnceLock<(String, String)>,
     /// The endpoints whose last notification was refused, with the push service's status.
     refused_pushes: Mutex<BTreeMap<Arc<str>, u16>>,
 }
@@ -88,14 +88,19 @@ impl Health {
         (self.is_local && origin::is_foreign(head)).then_some(Refusal::Origin)
     }
 
-    /// Offers the key with which devices subscribe. Only the first call counts.
-    pub fn set_push_key(&self, key: String) {
-        self.push_key.get_or_init(|| key);
+    /// While the server waits for its files, it answers only `/healthz`, and holds all other requests (V2.6).
+    pub fn set_waiting(&self, is_waiting: bool) {
+        self.is_waiting.store(is_waiting, Ordering::Release);
     }
 
-    /// Lists the hosts to which the server posts notifications (N1.6). Only the first call counts.
-    pub fn set_push_services(&self, patterns: &[String]) {
-        self.push_services.get_or_init(|| patterns.join(", "));
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.is_waiting.load(Ordering::Acquire)
+    }
+
+    /// Offers the key with which devices subscribe, and lists the hosts to which the server posts notifications (N1.6).
+    /// Only the first call counts.
+    pub fn offer_push(&self, key: String, hosts: &[String]) {
+        self.push.get_or_init(|| (key, hosts.join(", ")));
     }
 
     /// Records the final response of a push service, so that the device can ask for it (N1.7).
@@ -113,33 +118,21 @@ impl Health {
     /// Whether the server sends push notifications.
     #[must_use]
     pub fn has_push_key(&self) -> bool {
-        self.push_key.get().is_some()
+        self.push.get().is_some()
     }
 
     pub(super) fn push_key(&self, head: &Head<'_>) -> Option<Response> {
-        let Some(key) = self.push_key.get().cloned() else {
-            // The services are known first if the server waits for the files of its predecessor.
-            self.push_services.get()?;
-            let text = "Notifications are starting: try again soon.\n".to_owned();
-            return Some(Response::uncached(
-                503,
-                "Retry-After: 5\r\n",
-                "text/plain",
-                text,
-            ));
-        };
+        let (key, services) = self.push.get()?;
         let mut response = Response::new(200)
             .with("Cache-Control", "no-cache")
             .with("X-Content-Type-Options", "nosniff")
-            .with("Content-Type", "text/plain; charset=utf-8");
-        if let Some(services) = self.push_services.get() {
-            response = response.with("Mles-Push-Services", services);
-        }
+            .with("Content-Type", "text/plain; charset=utf-8")
+            .with("Mles-Push-Services", services);
         let endpoint = head.values("mles-push-endpoint").next().unwrap_or_default();
         if let Some(status) = lock(&self.refused_pushes).get(&*String::from_utf8_lossy(endpoint)) {
             response = response.with("Mles-Push-Refused", status.to_string());
         }
-        Some(response.body(key.into()))
+        Some(response.body(key.clone().into()))
     }
 
     /// For a server that does not serve the chat page.
@@ -159,7 +152,9 @@ impl Health {
     /// The first line of the body is always `ok`.
     pub(super) fn response(&self) -> Response {
         let mut text = "ok\n".to_owned();
-        if self.peering {
+        if self.is_waiting() {
+            text += "waiting for another server to stop\n";
+        } else if self.peering {
             let [links, upstreams, hops] = [&self.links, &self.upstreams, &self.hops]
                 .map(|number| number.load(Ordering::Relaxed));
             text += &format!("links={links} upstream={upstreams} hops={hops}\n");

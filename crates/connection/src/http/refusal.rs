@@ -102,6 +102,8 @@ refusals! {
     Full: 503 "Retry-After: 10\r\n" => "This server has as many sessions as it takes: try again in ten seconds.",
     /// The server is stopping.
     ShuttingDown: 503 "Retry-After: 2\r\n" => "This server is restarting: connect again in two seconds.",
+    /// The server has held the request for as long as it can.
+    Waiting: 503 "Retry-After: 5\r\n" => "This server is waiting for another server to stop: try again in five seconds.",
     /// An HTTP version other than 1.0 and 1.1.
     Version: 505 => "This server supports only HTTP/1.1: send the request in that version, and offer only http/1.1 in ALPN.",
 }

@@ -55,7 +55,7 @@ impl Endpoint {
             self.input(history::Input::RestoreLoss(loss));
         }
         if let Some(loss) = self.general_loss {
-            self.input(history::Input::RestoreGeneralLoss(loss));
+            self.input(history::Input::GeneralLoss(loss));
         }
         Ok(())
     }

@@ -23,6 +23,8 @@ pub enum Message {
     Session(Box<Arrival>),
     /// The writer of the history file needs the next part of the history.
     ListHistory,
+    /// The writer has added the history to a file that the node has not read (V2.6).
+    UnreadFile,
     /// Dropping this tells the sender that its earlier messages have been handled.
     Barrier(Sender<()>),
     /// A question to the node. The sender waits for the answer.
@@ -36,7 +38,7 @@ impl<T: Into<Input>> From<T> for Message {
 }
 
 /// A handle to the queue. The queue has no limit, because each sender limits itself: an HTTP request waits for its
-/// answer, the history file waits after each batch, and a session needs a free place.
+/// answer, a reader of the archive waits after each refill, and a session needs a free place.
 #[derive(Clone, Debug, Default)]
 pub struct Inbox(Arc<Mutex<State>>);
 

@@ -47,6 +47,24 @@ pub fn data_directory(env: &dyn Fn(&str) -> Option<OsString>) -> Option<PathBuf>
     Some(data.join("mles"))
 }
 
+/// Creates the data directory if necessary. An error is a clause that says what to do.
+pub(crate) fn created_data_directory() -> Result<PathBuf, String> {
+    use std::os::unix::fs::DirBuilderExt;
+
+    const ADVICE: &str = "set XDG_DATA_HOME to a directory that this user can write";
+    let directory = data_directory(&|name| std::env::var_os(name));
+    let directory = directory.ok_or_else(|| format!("there is no data directory; {ADVICE}"))?;
+
+    let mut builder = std::fs::DirBuilder::new();
+    match builder.recursive(true).mode(0o700).create(&directory) {
+        Ok(()) => Ok(directory),
+        Err(error) => Err(format!(
+            "can't create '{}': {error}; {ADVICE}",
+            directory.display()
+        )),
+    }
+}
+
 /// Where servers create their control sockets by default.
 pub fn socket_directories(env: Env<'_>) -> Vec<PathBuf> {
     let mut directories = Vec::from_iter(data_directory(env));

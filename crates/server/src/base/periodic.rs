@@ -34,24 +34,3 @@ pub(crate) fn start(
     spawn(name, SERVICE, repeat).map_err(|error| format!("cannot start a thread: {error}"))?;
     Ok(trigger)
 }
-
-/// Starts a thread that calls `attempt` every second, until it returns true, `patience` has passed, or the [`Trigger`]
-/// is dropped.
-///
-/// # Errors
-/// One line: the system has no more threads.
-pub(crate) fn retry(
-    name: &str,
-    mut patience: Duration,
-    mut attempt: impl FnMut() -> bool + Send + 'static,
-) -> Result<Trigger, String> {
-    let pause = Duration::from_secs(1);
-    start(name, pause, move |_| {
-        patience = patience.saturating_sub(pause);
-        if attempt() || patience.is_zero() {
-            Duration::MAX
-        } else {
-            pause
-        }
-    })
-}

@@ -47,6 +47,7 @@ problems! {
     HistoryFile "history" "The history file is fine" {
         HistoryFileEmptied "history_file_emptied" Warning "The history file was emptied";
         HistoryFileSalvaged "history_file_salvaged" Warning "The history file was damaged";
+        HistoryFileUnread "history_file_unread" Error "The history file needs a restart";
         HistoryFileUnreadable "history_file_unreadable" Error "The history file can't be read";
         HistoryFileDamaged "history_file_damaged" Error "The history file is damaged";
         HistoryFileFailed "history_file_failed" Error "Messages can't be stored";
@@ -84,6 +85,7 @@ problems! {
         CertificateFileFailed "certificate_file_failed" Warning "A certificate file is unusable";
         CertificateOrderFailed "certificate_order_failed" Warning "A certificate can't be renewed";
         CertificateExpiring "certificate_expiring" Warning "A certificate expires soon";
+        CertificateKeyLost "certificate_key_lost" Soon "The self-signed certificate has lost its key";
         CertificateMissing "certificate_missing" Error "A certificate is missing";
         CertificateExpired "certificate_expired" Error "A certificate has expired";
     }
@@ -114,6 +116,11 @@ problems! {
     }
     Push "push" "Notifications are delivered" {
         PushRefused "push_refused" Warning "A push service accepts no notifications";
+        PushKeyLost "push_key_lost" Soon "The key for notifications was lost";
+        PushOff "push_off" Soon "Notifications are off";
+    }
+    Control "control" "Commands reach the server" {
+        ControlOff "control_off" Soon "Commands can't reach the server";
     }
     Restart "restart" "The server does not need a restart" {
         ProgramChanged "program_changed" Warning "An upgrade needs a restart";

@@ -8,6 +8,15 @@ pub(crate) fn ready(status: &str) {
     notify(&[NotifyState::Ready, NotifyState::Status(status)]);
 }
 
+/// The server waits for another one. By default, systemd would end the start after 90 s.
+pub(crate) fn waiting(status: &str) {
+    const MORE_MICROS: u32 = 90_000_000;
+    notify(&[
+        NotifyState::ExtendTimeoutUsec(MORE_MICROS),
+        NotifyState::Status(status),
+    ]);
+}
+
 /// The server is stopping.
 pub(crate) fn stopping() {
     notify(&[NotifyState::Stopping]);

@@ -5,6 +5,7 @@
     expect(dead_code, reason = "the writer's side is not there")
 )]
 pub(crate) mod changes;
+pub(crate) mod claim;
 pub(crate) mod counters;
 #[cfg_attr(
     not(feature = "history"),
@@ -17,6 +18,7 @@ pub mod health;
 )]
 pub mod location;
 pub(crate) mod losses;
+pub(crate) mod node_setup;
 pub mod platform;
 pub mod progress;
 pub(crate) mod selection;

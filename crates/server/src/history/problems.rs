@@ -22,6 +22,7 @@ impl Report {
             ),
             (Code::ArchiveOverloaded, is_overloaded.then(overloaded)),
             (Code::HistoryFileUnreadable, self.read_failure()),
+            (Code::HistoryFileUnread, self.health.is_unread.then(unread)),
             (Code::HistoryFileSalvaged, self.salvage()),
             (Code::HistoryFileEmptied, self.emptied()),
             (Code::ArchiveFull, archive.and_then(full)),
@@ -127,6 +128,12 @@ impl Report {
             )
         })
     }
+}
+
+fn unread() -> String {
+    let text = "The history file may have messages that the server has not read, so clients can get an incomplete \
+                history. Restart the server.";
+    text.to_owned()
 }
 
 fn overloaded() -> String {

@@ -22,7 +22,7 @@ use crate::history::queue::{Batch, Queue};
 use crate::history::readers::FileReader;
 use crate::history::readers::remote::RemoteArchive;
 
-mod start;
+pub(crate) mod start;
 #[cfg(feature = "history")]
 pub(crate) mod storage;
 
@@ -54,11 +54,6 @@ pub(crate) struct WriterHandle {
     pub(crate) no_warning_before: Option<Instant>,
     /// The node's settings, which decide what the history admits.
     pub(crate) config: Config,
-    /// Whether another server had the file at the start.
-    pub(crate) was_in_use: bool,
-    /// Until then, requests for storage reports wait for that server to end.
-    pub(crate) handover_deadline: Option<Instant>,
-    pub(crate) reports: Vec<(Name, Waiter)>,
 }
 
 impl WriterHandle {
@@ -84,11 +79,6 @@ impl Recorder {
             writer: Some(writer),
             ..Self::default()
         }
-    }
-
-    /// Whether this server has started beside another one that it replaces, as in a rolling update.
-    pub(crate) fn has_predecessor(&self) -> bool {
-        self.writer.as_ref().is_some_and(|writer| writer.was_in_use)
     }
 
     /// The handle for other threads. `inbox` is that of the node.
@@ -254,7 +244,8 @@ impl Recorder {
             last_stored: None,
         };
         if let Some(writer) = &mut self.writer {
-            writer.reports.push((channel, Waiter::Session(report)));
+            let waiter = (channel, Waiter::Session(report));
+            writer.batch.publishers.push(waiter);
         }
     }
 
@@ -306,12 +297,6 @@ impl Recorder {
         let Some(writer) = &mut self.writer else {
             return;
         };
-        writer
-            .handover_deadline
-            .take_if(|deadline| *deadline <= self.machine.now() || !writer.queue.has_failed());
-        if writer.handover_deadline.is_none() {
-            writer.batch.publishers.append(&mut writer.reports);
-        }
         if !writer.batch.is_empty() {
             writer.node_id = node.uid();
             let oldest = writer.put();

@@ -17,9 +17,11 @@ use crate::Node;
 use crate::base::inbox::{Inbox, Message};
 use crate::history::Recorder;
 use crate::history::base::counters::HistoryFile;
+use crate::history::base::node_setup::NodeSetup;
 use crate::history::contents::{back_up, channels, export};
 use crate::history::queue::COST_HIGH;
-use crate::history::writer::restore::open;
+use crate::history::recorder::start::OwnFile;
+use crate::history::recorder::storage;
 
 mod contents;
 mod damage;
@@ -34,6 +36,8 @@ struct Host {
     woken: Receiver<()>,
     start: Instant,
     conns: u64,
+    /// Whether the writer has asked for a restart.
+    has_unread_file: bool,
 }
 
 impl Host {
@@ -43,20 +47,19 @@ impl Host {
             store_history: true,
             ..config
         };
-        let mut node = Node::new(config, &Seed(seed));
+        let seed = Seed(seed);
+        let setup = NodeSetup { config, seed };
         let (wake, woken) = channel();
         let inbox = Inbox::default();
         inbox.wake_with(move || _ = wake.send(()));
         let counters = Arc::new(HistoryFile::default());
         let settings = crate::history::config::ArchiveSettings::default();
-        let recorder = crate::history::recorder::storage::start(
-            path.to_owned(),
-            &settings,
-            &mut node,
-            &counters,
-            inbox.clone(),
-        )
-        .unwrap();
+        let file = OwnFile {
+            path: path.to_owned(),
+            owner: Default::default(),
+            counters: counters.clone(),
+        };
+        let (node, recorder) = storage::start(file, &settings, &setup, &inbox).unwrap();
         Self {
             node,
             recorder,
@@ -65,6 +68,7 @@ impl Host {
             woken,
             start: Instant::now(),
             conns: 0,
+            has_unread_file: false,
         }
     }
 
@@ -76,6 +80,8 @@ impl Host {
                 self.handle(input);
             } else if let Message::ListHistory = message {
                 self.recorder.list(&self.node);
+            } else if let Message::UnreadFile = message {
+                self.has_unread_file = true;
             }
         }
         self.recorder.flush(&self.node);
@@ -245,18 +251,19 @@ fn dates_are_corrected_in_the_file() {
     assert_eq!((host.history("room"), host.history("other")), (room, other));
 }
 
-/// S2.5: the node has corrected dates while another server had the file.
+/// S2.5: the node has corrected dates while it could not open the file.
 #[test]
 fn a_file_that_is_opened_later_gets_corrected_dates() {
     let folder = Folder::new("corrected");
     let mut host = Host::start(&folder.file(), Config::default());
     host.send("alice", "room", texts(0..3));
+    let mut history = host.history("room");
     host.stop();
     let other = File::open(folder.file()).unwrap();
     flock(&other, FlockOperation::NonBlockingLockExclusive).unwrap();
     let mut host = Host::start(&folder.file(), Config::default());
     host.send("bob", "room", texts(3..4));
-    let history = host.history("room");
+    history.extend(host.history("room"));
     let wrong = 500 * HOUR;
     let connection = Connection::open(folder.file()).unwrap();
     let update = "UPDATE entry SET ts = ts + ?";
@@ -272,7 +279,6 @@ fn a_file_that_is_opened_later_gets_corrected_dates() {
     host.iterate();
     drop(other);
     host.run_until("it is complete", || count(&folder.file()) == Some(6));
-    assert_eq!(host.history("room"), history);
     host.stop();
     let host = Host::start(&folder.file(), Config::default());
     assert_eq!(host.history("room"), history);
@@ -373,9 +379,9 @@ fn a_file_that_can_be_read_later_keeps_its_messages() {
         host.send("bob", "room", texts(30..32));
         std::fs::rename(away, place).unwrap();
         if !at_the_stop {
-            host.run_until("the file has all", || count(&file) == Some(31 + 3));
-            // Its messages and announcements.
-            assert_eq!(host.history("room").len(), 10 + 2);
+            host.run_until_host("it asks for a restart", |host| host.has_unread_file);
+            assert_eq!(count(&file), Some(31 + 3));
+            assert_eq!(host.history("room").len(), 3);
         }
         host.stop();
         let again = Host::start(&file, Config::default());
@@ -400,13 +406,10 @@ fn a_file_that_replaces_another_is_added() {
     std::fs::rename(&backup, folder.file()).unwrap();
     host.send("bob", "room", texts(5..6));
     // This process must not open the new file while its writer has the old one open.
-    host.run_until_host("the node has all", |host| {
-        host.history("room").len() == 4 + 4
-    });
-    host.run_until("the file has all", || {
-        channels(&folder.file()).is_ok_and(|all| all.iter().any(|it| it.messages == 4 + 4))
-    });
-    assert_eq!(host.history("room").len(), 4 + 4);
+    host.run_until_host("it asks for a restart", |host| host.has_unread_file);
+    host.stop();
+    let restarted = Host::start(&folder.file(), Config::default());
+    assert_eq!(restarted.history("room").len(), 4 + 4);
 }
 
 #[test]
@@ -420,41 +423,29 @@ fn a_failed_read_makes_an_idle_writer_notice_a_replaced_file() {
     host.run_until("it is open", || count(&folder.file()) == Some(0));
 
     std::fs::rename(&backup, folder.file()).unwrap();
-    host.run_until_host("the node has the backup's messages", |host| {
+    host.run_until_host("it asks for a restart", |host| {
         // Repeated, because a successful check on an earlier connection clears the error.
         host.counters.health().read_error = Some("it was replaced".to_owned());
         drop(host.recorder.writer.as_ref().unwrap().queue.commit(None));
-        host.history("room").len() == 4
+        host.has_unread_file
     });
 }
 
-/// As in a rolling update.
 #[test]
-fn a_server_takes_the_file_over_when_another_one_has_ended() {
-    let folder = Folder::new("rolling");
-    let mut old = Host::start(&folder.file(), Config::default());
-    old.send("alice", "room", texts(0..3));
-    old.run_until("it is written", || count(&folder.file()) == Some(4));
-    let mut new = Host::start(&folder.file(), Config::default());
-    assert_eq!(new.history("room"), old.history("room"));
-    new.send("bob", "room", texts(10..11));
-    old.send("carol", "room", texts(3..5));
-    old.stop();
-    new.run_until("it has all", || count(&folder.file()) == Some(4 + 2 + 3));
-    let history = new.history("room");
-    assert_eq!(history.len(), 4 + 2 + 3);
-    new.stop();
+fn a_file_that_returns_after_a_failure_needs_no_restart() {
+    let folder = Folder::new("returns");
+    let mut host = Host::start(&folder.file(), Config::default());
+    let busy = Connection::open(folder.file()).unwrap();
+    busy.execute_batch("BEGIN IMMEDIATE").unwrap();
+    host.send("alice", "room", texts(0..3));
+    host.run_until_host("it fails", |host| {
+        host.counters.health().write_error.is_some()
+    });
 
-    // Earlier versions lock the database itself.
-    let earlier = File::open(folder.file()).unwrap();
-    flock(&earlier, FlockOperation::NonBlockingLockExclusive).unwrap();
-    let mut new = Host::start(&folder.file(), Config::default());
-    assert_eq!(new.history("room"), history);
-    new.send("dave", "room", texts(11..12));
-    drop(earlier);
-    new.run_until("it has all", || count(&folder.file()) == Some(9 + 2));
-    let earlier = File::open(folder.file()).unwrap();
-    flock(&earlier, FlockOperation::NonBlockingLockExclusive).unwrap_err();
+    busy.execute_batch("COMMIT").unwrap();
+    host.run_until("it is written", || count(&folder.file()) == Some(4));
+    host.iterate();
+    assert!(!host.has_unread_file);
 }
 
 #[test]
@@ -464,13 +455,8 @@ fn the_file_that_is_the_cause_is_named() {
     host.send("alice", "room", texts(0..3));
     host.stop();
     std::fs::create_dir(folder.0.join("history.db-wal")).unwrap();
-    let opened = open(
-        &folder.file(),
-        Duration::ZERO,
-        &Default::default(),
-        &mut |_| {},
-    );
-    let why = opened.unwrap_err().to_string();
+    let host = Host::start(&folder.file(), Config::default());
+    let why = format!("{:?}", host.counters.health().write_error);
     assert!(why.contains("history.db-wal': "), "{why}");
 }
 

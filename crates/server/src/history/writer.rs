@@ -11,6 +11,7 @@ use mles_sansio::Scope;
 use mles_sansio::history::{Copies, Input};
 
 use crate::history::base::changes::{Changes, Missed, Stored, Turn};
+use crate::history::base::claim::Owner;
 use crate::history::base::counters::HistoryFile;
 use crate::history::base::health::WriteError;
 use crate::history::config::ArchiveSettings;
@@ -30,6 +31,7 @@ mod complete;
 mod deferral;
 mod log;
 mod marks;
+mod opening;
 mod policy;
 mod repair;
 pub(super) mod restore;
@@ -39,6 +41,9 @@ pub(super) mod start;
 #[derive(Debug)]
 pub struct Writer {
     path: PathBuf,
+    owner: Owner,
+    /// The device and inode number of the file that the node has read, or that began empty in this run.
+    known_file: Option<(u64, u64)>,
     settings: ArchiveSettings,
     /// The node's settings.
     config: Config,
@@ -161,9 +166,9 @@ impl Writer {
     }
 
     fn end(&mut self) -> Next {
-        // The next server looks for marks as soon as it has the file.
-        self.marks.lock = None;
         (self.database, self.care.standby, self.pending) = Default::default();
+        self.care.read_only = None;
+        self.owner = Owner::default();
         self.counters.set_open(false);
         self.queue.end();
         Next::Never
@@ -262,6 +267,10 @@ impl Writer {
 
     /// Adds the turn and the changes to the transaction, and commits it.
     fn commit(&mut self) -> Result<(), Trouble> {
+        // The next run needs the file's own trusted time.
+        if self.counters.health().is_unread {
+            self.pending.changes.time = None;
+        }
         let database = opened(&mut self.database)?;
         database.apply(&self.pending.turn, &self.pending.changes)?;
         database.commit()?;
@@ -349,8 +358,8 @@ impl Writer {
 
     /// The file lacks entries from now on, until it is repaired.
     fn fail(&mut self, trouble: Trouble) {
-        let (is_first, is_in_use) = (self.policy.is_complete(), matches!(trouble, Trouble::InUse));
-        self.policy.failed(self.queue.machine.now(), is_in_use);
+        let is_first = self.policy.is_complete();
+        self.policy.failed(self.queue.machine.now());
         let new = std::mem::take(&mut self.pending.new);
         self.discard(&new);
         self.comparison = Comparison::default();
@@ -364,18 +373,13 @@ impl Writer {
             let _ = self.stand_by(); // The salvage tries again, and reports the error.
             return;
         }
-        self.counters.health().write_error = Some(match is_in_use {
+        self.counters.health().write_error = Some(match matches!(trouble, Trouble::InUse) {
             true => WriteError::InUse,
             false => WriteError::Failed(trouble.to_string()),
         });
         let path = self.path.display();
         if !is_first {
             tracing::debug!("--history-file: '{path}': {trouble}");
-        } else if is_in_use {
-            tracing::warn!(
-                "--history-file: another server uses '{path}': this one keeps its history in memory until that one \
-                 has ended, and writes it to the file then"
-            );
         } else {
             tracing::warn!(
                 "--history-file: can't write to '{path}': {trouble}; the server keeps running, and writes the \

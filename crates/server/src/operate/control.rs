@@ -47,7 +47,7 @@ pub(crate) use operator::Operator;
 pub use protocol::{BLOCK_MAX, ClientFilter, EraseOutcome, Matches, MessageFilter, Restarted};
 pub(crate) use protocol::{Reply, write_line};
 pub use rows::{ChannelRow, ClientRow, MessageRow};
-pub(crate) use service::ControlService;
+pub(crate) use service::Control;
 pub use status::{
     ArchiveStatus, BackupStatus, BlockStatus, CertificateStatus, ComparisonStatus, HistoryStatus,
     KeyStatus, PeerStatus, Problem, PushStatus, Status,

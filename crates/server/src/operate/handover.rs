@@ -2,7 +2,7 @@
 //!
 //! The old program sends its sockets into a socket pair, and calls `exec` with the other end as standard input. That
 //! needs neither fixed descriptor numbers nor `unsafe`. The message is a JSON [`Letter`], and every later version must
-//! read it. A second message carries the [`blocks`].
+//! read it. A second message carries the lock of the history file, if there is one, and then the [`blocks`].
 //!
 //! The state here is global, because it belongs to the process.
 
@@ -83,6 +83,8 @@ struct State {
     arrival: Option<(Restarted, Option<UnixStream>)>,
     /// Duplicates of the sockets in use.
     kept: Vec<(Place, OwnedFd)>,
+    /// The locked file that makes this process the owner of its history file, from one program to the next.
+    lock_file: Option<OwnedFd>,
     plan: Option<Plan>,
 }
 
@@ -114,10 +116,9 @@ pub(crate) fn receive() {
     let (mut state, mut descriptors) = (lock(&STATE), descriptors.into_iter());
     let sockets = descriptors.by_ref().map(Socket::from);
     state.inherited = letter.places.into_iter().zip(sockets).collect();
-    let file = read_message(io::stdin().as_fd())
-        .ok()
-        .and_then(|(_, mut files)| files.pop());
-    state.blocks = file.and_then(blocks::read).unwrap_or_default();
+    let (_, mut files) = read_message(io::stdin().as_fd()).unwrap_or_default();
+    state.blocks = files.pop().and_then(blocks::read).unwrap_or_default();
+    state.lock_file = files.pop();
     letter.summary.blocks = letter
         .summary
         .blocks
@@ -129,6 +130,18 @@ pub(crate) fn receive() {
 pub(crate) fn take_blocks() -> impl Iterator<Item = mles_sansio::Input> {
     let blocks = std::mem::take(&mut lock(&STATE).blocks);
     blocks.into_iter().map(|block| block.into_input().into())
+}
+
+/// The lock that the previous program has passed on.
+pub(crate) fn take_lock() -> Option<OwnedFd> {
+    lock(&STATE).lock_file.take()
+}
+
+/// Keeps a lock for the next program, if a restart is planned.
+pub(crate) fn keep_lock(file: Option<OwnedFd>) {
+    if is_planned() {
+        lock(&STATE).lock_file = file;
+    }
 }
 
 fn read_message(from: BorrowedFd<'_>) -> io::Result<(Vec<u8>, Vec<OwnedFd>)> {
@@ -242,8 +255,8 @@ pub(crate) fn cancel() {
 /// # Errors
 /// One line: no program can be executed.
 pub(crate) fn execute_if_planned() -> Result<(), String> {
-    let State { kept, plan, .. } = std::mem::take(&mut *lock(&STATE));
-    let Some(plan) = plan else {
+    let state = std::mem::take(&mut *lock(&STATE));
+    let Some(plan) = &state.plan else {
         return Ok(());
     };
     let refuse = |why: &str| {
@@ -255,31 +268,28 @@ pub(crate) fn execute_if_planned() -> Result<(), String> {
         refuse("the server was stopped during the restart");
         return Ok(());
     }
-    let error = execute(&plan.program, &kept, &plan, plan.command.as_ref());
+    let error = execute(&plan.program, &state, plan, plan.command.as_ref());
     let why = format!("cannot execute '{}': {error}", plan.program.display());
     tracing::error!("restart: {why}; starting the previous program again");
     logging::flush();
     refuse(&format!("{why}; the previous program starts again"));
-    let error = execute(Path::new("/proc/self/exe"), &kept, &plan, None);
+    let error = execute(Path::new("/proc/self/exe"), &state, plan, None);
     Err(format!(
         "restart: cannot execute the previous program: {error}"
     ))
 }
 
 /// Returns only if it fails.
-fn execute(
-    program: &Path,
-    kept: &[(Place, OwnedFd)],
-    plan: &Plan,
-    command: Option<&UnixStream>,
-) -> io::Error {
+fn execute(program: &Path, state: &State, plan: &Plan, command: Option<&UnixStream>) -> io::Error {
+    let kept = &state.kept;
+    let lock_file = state.lock_file.as_ref().map(AsFd::as_fd);
     let letter = Letter {
         places: kept.iter().map(|(place, _)| place.clone()).collect(),
         summary: plan.summary.clone(),
     };
     let descriptors = kept.iter().map(|(_, it)| it.as_fd());
     let descriptors = Vec::from_iter(descriptors.chain(command.map(AsFd::as_fd)));
-    let input = match write_letter(&letter, &descriptors, &plan.blocks) {
+    let input = match write_letter(&letter, &descriptors, lock_file, &plan.blocks) {
         Ok(input) => input,
         Err(error) => return error,
     };
@@ -296,12 +306,16 @@ fn execute(
 fn write_letter(
     letter: &Letter,
     descriptors: &[BorrowedFd<'_>],
+    lock_file: Option<BorrowedFd<'_>>,
     blocks: &[Block],
 ) -> io::Result<OwnedFd> {
     let (ours, theirs) = UnixStream::pair()?;
     write_message(&ours, &serde_json::to_vec(letter)?, descriptors)?;
     // If this fails, the new program reports that the blocks have ended.
-    let _ = blocks::write(blocks).and_then(|file| write_message(&ours, b"\n", &[file.as_fd()]));
+    let _ = blocks::write(blocks).and_then(|file| {
+        let files = Vec::from_iter(lock_file.into_iter().chain([file.as_fd()]));
+        write_message(&ours, b"\n", &files)
+    });
     Ok(theirs.into())
 }
 

@@ -6,15 +6,18 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use mles_common::io::thread::lock;
-use mles_connection::admission::{Acceptor, Admission, refusals};
+use mles_connection::admission::{Admission, refusals};
 use mles_connection::incoming::IncomingBudget;
 use mles_sansio::Event;
 
 use super::handover;
 use crate::base::inbox::Inbox;
 use crate::base::service_manager;
-use crate::operate::control::ControlService;
+use crate::operate::control::Control;
 use crate::operate::metrics::Meter;
+
+/// Closes a listening socket.
+pub(crate) type Closer = Arc<dyn Fn() + Send + Sync>;
 
 /// Begins the shutdown of a server.
 pub struct Stop {
@@ -27,9 +30,8 @@ pub struct Stop {
 }
 
 struct State {
-    /// Each closes a listening socket.
-    closers: Vec<Box<dyn Fn() + Send>>,
-    control: Option<ControlService>,
+    closers: Vec<Closer>,
+    control: Option<Control>,
     began: Option<Instant>,
 }
 
@@ -41,16 +43,15 @@ impl fmt::Debug for Stop {
 
 impl Stop {
     pub(crate) fn new(
-        acceptors: &[Acceptor],
+        closers: Vec<Closer>,
         is_embedded: bool,
         meter: &Arc<Meter>,
         incoming: IncomingBudget,
         inbox: &Inbox,
     ) -> Self {
-        let closers = acceptors.iter().map(|it| Box::new(it.closer()) as _);
         Self {
             state: Mutex::new(State {
-                closers: closers.collect(),
+                closers,
                 control: None,
                 began: None,
             }),
@@ -61,7 +62,7 @@ impl Stop {
         }
     }
 
-    pub(crate) fn set_control(&self, control: Option<ControlService>) {
+    pub(crate) fn set_control(&self, control: Option<Control>) {
         lock(&self.state).control = control;
     }
 

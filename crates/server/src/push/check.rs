@@ -17,6 +17,6 @@ pub(crate) fn check_files() -> Vec<String> {
         ServerKey::read(&directory.join(KEY_FILE)).err(),
         format::read(&directory.join(SUBSCRIPTIONS_FILE)).err(),
     ];
-    let line = |why| format!("no push notifications: {why}");
+    let line = |why| format!("notifications are off: {why}");
     errors.into_iter().flatten().map(line).collect()
 }

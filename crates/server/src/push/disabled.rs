@@ -4,9 +4,15 @@ use mles_sansio::push::{Input, Output};
 
 use super::Setup;
 use crate::base::inbox::Inbox;
+use crate::base::problem::Code;
+use crate::base::start_problems::StartProblems;
 
 pub(crate) fn check_files() -> Vec<String> {
     Vec::new()
+}
+
+pub(crate) fn directory_in_use() -> Option<std::path::PathBuf> {
+    None
 }
 
 /// It has no values.
@@ -14,9 +20,14 @@ pub(crate) fn check_files() -> Vec<String> {
 pub(crate) enum Push {}
 
 impl Push {
-    pub(crate) fn start(setup: Setup, _: &Inbox, _: std::time::Duration) -> Option<Self> {
+    pub(crate) fn start(
+        setup: Setup,
+        _: &Inbox,
+        problems: &StartProblems,
+    ) -> Option<(Self, Input)> {
         if !setup.services.is_empty() {
-            tracing::warn!("--push-service has no effect: this program was built without push");
+            let why = "--push-service has no effect, because this program was built without push";
+            problems.add(Code::PushOff, why);
         }
         None
     }

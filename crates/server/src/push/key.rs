@@ -21,22 +21,14 @@ pub(crate) struct ServerKey {
 }
 
 impl ServerKey {
-    /// Reads the file, or creates it. A damaged file stays as it is.
+    /// Creates the file with a new key.
     ///
     /// # Errors
     /// A clause that says what to do.
-    pub(crate) fn open(path: &Path, has_subscriptions: bool) -> Result<Self, String> {
-        if let Some(key) = Self::read(path)? {
-            return Ok(key);
-        }
+    pub(crate) fn create(path: &Path) -> Result<Self, String> {
         let shown = path.display();
         let pem = generate().map_err(|_| "the system has no random numbers")?;
         replace(path, &pem).map_err(|error| format!("can't write '{shown}': {error}"))?;
-        if has_subscriptions {
-            tracing::warn!(
-                "'{shown}' was missing: with the new key, a device gets notifications only after it has opened the page again"
-            );
-        }
         Self::parse(pem)
     }
 

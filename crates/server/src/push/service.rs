@@ -1,79 +1,101 @@
 //! Passes the node's outputs to the threads of push.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::history::Deletion;
-use mles_sansio::push::{Cause, Input, Output, Subscription};
+use mles_sansio::push::{Cause, Input, Output, Services, Subscription};
 
 use super::Setup;
+use super::contact::contact;
 use super::log::Log;
-use super::opening::{Files, Opener};
+use super::opening::Files;
 use super::queue::{Content, Job, Queue};
-use super::store::Store;
+use super::sender::Sender;
 use crate::base::inbox::Inbox;
-use crate::base::installation::data_directory;
-use crate::base::periodic::Trigger;
+use crate::base::problem::Code;
+use crate::base::start_problems::StartProblems;
 
 /// The node's end of push.
 #[derive(Debug)]
 pub(crate) struct Push {
     queue: Arc<Queue>,
-    /// Empty while the server waits for its predecessor.
-    files: Arc<OnceLock<Files>>,
+    files: Files,
     pub(crate) log: Arc<Log>,
     /// When the server gives up on the last notifications. It is set when the server stops.
     deadline: OnceLock<Instant>,
-    _retry: Option<Trigger>,
 }
 
 impl Push {
-    /// Opens the files in the data directory, and starts the threads. If that fails, it logs why, and the server runs
-    /// without push. The node gets its inputs from `inbox`, beginning with [`Input::Enable`].
-    ///
-    /// If another server has the files, this one takes them over if they become free within `patience`.
-    pub(crate) fn start(setup: Setup, inbox: &Inbox, patience: Duration) -> Option<Self> {
-        let Some(directory) = data_directory(&|name| std::env::var_os(name)) else {
-            tracing::debug!("no push notifications: neither XDG_DATA_HOME nor HOME is set");
-            return None;
-        };
-        // A server may be meant to write nothing, so this is no warning.
-        let created = DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&directory);
-        if let Err(error) = created {
-            let shown = directory.display();
-            tracing::info!(
-                "no push notifications: can't create '{shown}': {error}; set XDG_DATA_HOME to a directory that this user can write"
+    /// Opens the files in the data directory, and starts the threads, which send their inputs to `inbox`. Also returns
+    /// the input that gives the node its subscriptions.
+    pub(crate) fn start(
+        setup: Setup,
+        inbox: &Inbox,
+        problems: &StartProblems,
+    ) -> Option<(Self, Input)> {
+        let push = problems.optional(Code::PushOff, Self::open(&setup, inbox))?;
+        if let Some(path) = &push.files.lost_key {
+            let why = format!(
+                "'{}' was missing; restore it from a backup and restart the server, or ask all users to open the chat \
+                 page again",
+                path.display()
             );
-            return None;
+            problems.add(Code::PushKeyLost, &why);
         }
-        let (opener, files) = (Opener::new(setup, directory, inbox), Arc::default());
-        let (queue, log) = (opener.queue.clone(), opener.log.clone());
-        let retry = opener.start(&files, patience);
-        Some(Self {
-            queue,
-            files,
-            log,
-            deadline: OnceLock::new(),
-            _retry: retry
-                .inspect_err(|why| tracing::warn!("no push notifications: {why}"))
-                .ok()?,
-        })
+
+        let store = &push.files.store;
+        let enable = Input::Enable {
+            services: Services::new(setup.services),
+            server_id: store.server_id,
+            stored: store.subscriptions(),
+        };
+        Some((push, enable))
     }
 
-    fn store(&self) -> Option<&Store> {
-        self.files.get().map(|files| &*files.store)
+    fn open(setup: &Setup, inbox: &Inbox) -> Result<Self, String> {
+        let (files, key) = Files::open(setup)?;
+        let public_key = key.public();
+        let push = Self {
+            queue: Arc::default(),
+            files,
+            log: Arc::default(),
+            deadline: OnceLock::new(),
+        };
+
+        let no_thread = |error| format!("cannot start a thread: {error}");
+        let store = push.files.store.clone();
+        let log = push.log.clone();
+        // Every end of a subscription causes a write, at most once a second.
+        spawn("push-file", SERVICE, move || store.run(|| log.flush())).map_err(no_thread)?;
+
+        let contact = contact(setup.acme.as_ref(), &setup.host_names, setup.is_self_signed);
+        let counters = setup.counters.clone();
+        let sender = Sender::new(
+            key,
+            contact,
+            push.queue.clone(),
+            counters,
+            setup.health.clone(),
+        );
+        let store = push.files.store.clone();
+        let inbox = inbox.clone();
+        spawn("push", SERVICE, move || sender.run(&inbox, &store)).map_err(no_thread)?;
+
+        setup.counters.is_on.store(true, Ordering::Relaxed);
+        let services = Services::new(setup.services.clone());
+        setup.health.offer_push(public_key, &services.patterns());
+        Ok(push)
     }
 
     /// Passes the outputs of one step to the threads.
     pub(crate) fn apply(&self, outputs: &[Output]) {
-        let Some(store) = self.store().filter(|_| !outputs.is_empty()) else {
+        if outputs.is_empty() {
             return;
-        };
+        }
+        let store = &self.files.store;
         self.log.note(outputs);
         let send = |job| self.queue.add(job, Instant::now());
         for output in outputs {
@@ -113,9 +135,7 @@ impl Push {
 
     pub(crate) fn remove(&self, subscription: &Subscription) {
         self.queue.cancel_all(subscription);
-        if let Some(store) = self.store() {
-            store.remove(subscription);
-        }
+        self.files.store.remove(subscription);
     }
 
     /// Begins to send all notifications that wait, including retries (N2.5). Call it after the node
@@ -137,9 +157,7 @@ impl Push {
     /// Writes the subscriptions, and waits for the last notifications until 2 s after the shutdown
     /// began. The log says how many notifications are lost. `unread` are the inputs that the node has not handled.
     pub(crate) fn finish(&self, unread: Vec<Input>) {
-        let Some(store) = self.store() else {
-            return;
-        };
+        let store = &self.files.store;
         for input in unread {
             if let Input::Delivered(subscription) = input {
                 store.renew(&subscription);

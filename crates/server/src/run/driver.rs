@@ -15,13 +15,15 @@ use crate::push::Push;
 
 mod jobs;
 
-/// An output for the threads that dial, or for the log.
+/// Work for other threads, or for the log.
 #[derive(Debug)]
 pub enum SideEffect {
     /// Connect to this server.
     Dial(DialTarget),
     /// Log this notice.
     Notice(Notice),
+    /// Restart the server, so that a new node reads the history file (V2.6).
+    Restart,
 }
 
 /// The node, and the parts that execute its outputs. The runtime's main loop calls it, and executes only the outputs
@@ -74,6 +76,7 @@ impl<'a> Driver<'a> {
             Message::Job(job) => job.0(&mut thread),
             Message::Session(arrival) => return Some(arrival),
             Message::ListHistory => self.history.list(self.node),
+            Message::UnreadFile => (self.run_side_effect)(SideEffect::Restart),
             Message::Barrier(_) => {}
         }
         None

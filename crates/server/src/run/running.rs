@@ -3,13 +3,19 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use mles_sansio::Input;
+
 use super::driver::{Driver, SideEffect};
 use super::signals::SHUTDOWN_TIMEOUT;
 use crate::Node;
 use crate::base::inbox::Inbox;
 use crate::base::periodic::Trigger;
 use crate::history::Recorder;
+use crate::history::base::claim::Owner;
+use crate::history::base::node_setup::start_time;
+use crate::history::base::platform::Machine;
 use crate::operate::control::alerts::Alerts;
+use crate::operate::handover;
 use crate::operate::metrics::Meter;
 use crate::operate::stop::Stop;
 use crate::operate::watchers::Watchers;
@@ -33,6 +39,8 @@ pub struct Running {
     pub(super) problems: NoteCleanStop,
     pub(super) _alerts: Option<Trigger>,
     pub(super) _closing: CloseOnDrop,
+    /// Dropped last, so that the next server finds all files complete.
+    pub(super) owner: Owner,
 }
 
 /// Releases the threads that wait for the node, even if the start fails or the main loop panics.
@@ -67,6 +75,16 @@ impl Running {
         }
     }
 
+    /// Passes inputs to the node before its first connection.
+    pub(super) fn prepare(&mut self, inputs: impl IntoIterator<Item = Input>) {
+        let now = start_time(&Machine::default());
+        let mut driver = self.driver();
+        for input in inputs {
+            drop(driver.handle_message(now, input.into(), drop));
+        }
+        driver.finish_iteration();
+    }
+
     /// Lets any thread begin the shutdown.
     pub fn stop(&self) -> Arc<Stop> {
         self.stop.clone()
@@ -86,6 +104,7 @@ impl Running {
             push.finish(for_push);
         }
         drop(self.problems);
+        handover::keep_lock(self.owner.bequeath());
         let web = self.web;
         // A request that has waited for the history file still needs a moment for its response.
         let deadline = (began + self.download_time).max(Instant::now() + SENDING_INTERVAL);

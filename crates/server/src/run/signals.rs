@@ -2,10 +2,12 @@
 
 use std::io::{self, IsTerminal};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::{SERVICE, spawn};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGUSR1, SIGUSR2};
+use signal_hook::flag::register_conditional_shutdown;
 use signal_hook::iterator::Signals;
 
 use crate::base::logging;
@@ -15,13 +17,39 @@ use crate::operate::metrics::Meter;
 use crate::operate::restart::Restarter;
 use crate::operate::watchers::Watchers;
 
-/// Begins to receive signals. Without a handler, SIGUSR1 and SIGUSR2 would end the process during startup. The others
-/// may do that.
+/// The signals of a server that is starting.
+#[derive(Debug)]
+pub(crate) struct EarlySignals {
+    signals: Signals,
+    /// While it is set, SIGTERM and SIGINT end the process at once.
+    is_starting: Arc<AtomicBool>,
+}
+
+/// Begins to receive signals. Without a handler, SIGUSR1 and SIGUSR2 would end the process during startup, and the
+/// first process of a container would ignore SIGTERM.
 ///
 /// # Errors
 /// One line: the system refuses it.
-pub(crate) fn receive_signals() -> Result<Signals, String> {
-    Signals::new([SIGUSR1, SIGUSR2]).map_err(no_signals)
+pub(crate) fn receive_signals() -> Result<EarlySignals, String> {
+    let is_starting = Arc::new(AtomicBool::new(true));
+    for signal in [SIGTERM, SIGINT] {
+        register_conditional_shutdown(signal, 0, is_starting.clone()).map_err(no_signals)?;
+    }
+
+    let signals = Signals::new([SIGUSR1, SIGUSR2]).map_err(no_signals)?;
+    // In a terminal, SIGHUP means that nobody could stop the server later. Otherwise it is a reload.
+    if !io::stderr().is_terminal() {
+        signals.add_signal(SIGHUP).map_err(no_signals)?;
+    }
+    Ok(EarlySignals {
+        signals,
+        is_starting,
+    })
+}
+
+/// The time after which a stopping server exits, even if it has not finished.
+pub(super) fn longest_stop(stop_timeout: Duration) -> Duration {
+    SHUTDOWN_TIMEOUT.max(stop_timeout + Duration::from_secs(1))
 }
 
 /// How the server reacts to signals.
@@ -35,14 +63,16 @@ pub(crate) struct Reactions {
 
 /// Starts the thread. A second signal to stop, or a shutdown that takes too long, ends the process.
 pub(crate) fn start(
-    signals: Signals,
+    early: EarlySignals,
     watchers: Watchers,
     meter: &Meter,
     reactions: Reactions,
 ) -> Result<(), String> {
+    let signals = early.signals;
     for signal in [SIGTERM, SIGINT, SIGHUP] {
         signals.add_signal(signal).map_err(no_signals)?;
     }
+    early.is_starting.store(false, Ordering::SeqCst);
     if reactions.restarter.is_some() {
         handover::watch_stop_signals().map_err(no_signals)?;
     }
@@ -89,7 +119,7 @@ fn handle(
             OnSignal::Stop => {
                 handover::cancel();
                 (reactions.stop)();
-                let limit = SHUTDOWN_TIMEOUT.max(reactions.stop_timeout + Duration::from_secs(1));
+                let limit = longest_stop(reactions.stop_timeout);
                 let file = history_file.clone();
                 let late = move || {
                     std::thread::sleep(limit);

@@ -1,24 +1,23 @@
-//! The steps of a start that can fail: reads the keys and the certificates, binds the sockets, and creates the node.
+//! The steps of a start that can fail: reads the keys and the certificates, binds the sockets, and chooses the node's id.
 
 use std::net::TcpListener;
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use mles_common::io::clock::Clock;
 use mles_common::io::random;
 use mles_connection::accept::Listener;
 use mles_connection::admission::Admission;
 use mles_connection::admission::limits::{self, Limits};
 use mles_connection::admission::proxies::Proxies;
 use mles_connection::http::Health;
-use mles_sansio::{Input, Seed};
+use mles_sansio::{NodeId, Seed};
 
 use super::banner::{self, Access, Banner};
 use super::listen::{self, Bound};
-use crate::Node;
 use crate::base::installation::{data_directory, hint};
 use crate::base::locked_file;
 use crate::config::variables::unknown_variables;
+use crate::history::base::node_setup::NodeSetup;
 use crate::keys::KeysWatch;
 use crate::keys::config::KeySource;
 use crate::peers::registry::PeerRegistry;
@@ -32,8 +31,7 @@ pub(crate) struct Startup {
     pub(super) settings: Arc<Settings>,
     pub(super) admission: Arc<Admission>,
     pub(super) peers: Arc<PeerRegistry>,
-    pub(super) node: Node,
-    /// The key file, whose rules the node already has.
+    pub(super) node: NodeSetup,
     pub(super) keys: Option<KeysWatch>,
     pub(super) bound: Bound,
     /// Sockets for connections without TLS, from a proxy.
@@ -91,18 +89,15 @@ impl Startup {
         } else {
             health
         };
-        let mut node = Node::new(core, &Seed(seed));
-        if let Some(keys) = &keys {
-            // The runtime's clock starts later. Without sessions there are no outputs.
-            let mut now = Clock::new().now();
-            now.mono = mles_sansio::Instant::default();
-            node.step(now, Input::SetRules(keys.rules.clone()))
-                .for_each(drop);
-        }
+        let node = NodeSetup {
+            config: core,
+            seed: Seed(seed),
+        };
+        let id = NodeId::of(&node.seed);
         match settings.peering.is_on() {
             // Other servers log this id.
-            true => tracing::info!("this is node {}", node.uid()),
-            false => tracing::debug!("this is node {}", node.uid()),
+            true => tracing::info!("this is node {id}"),
+            false => tracing::debug!("this is node {id}"),
         }
         let limits = Limits {
             max_pending: descriptors.max_pending,

@@ -1,6 +1,7 @@
 //! A server without threads and sockets, for `tests/simulator`. The simulator steps each part in place of its thread.
 
 use std::cell::RefCell;
+use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -13,8 +14,10 @@ use mles_sansio::{Config, EntryId, Frame, Now, Output, Seed, header};
 
 use crate::Node;
 use crate::base::inbox::Inbox;
+use crate::history::base::claim::Owner;
 use crate::history::base::counters::HistoryFile;
 use crate::history::base::location::folder_of;
+use crate::history::base::node_setup::NodeSetup;
 use crate::history::base::platform::{Machine, Platform};
 use crate::history::base::selection::Filter;
 use crate::history::config::ArchiveSettings;
@@ -26,6 +29,7 @@ use crate::history::handle::reading::Replay;
 use crate::history::queue::Queue;
 use crate::history::readers::fetches::answer_fetch;
 use crate::history::recorder::Recorder;
+use crate::history::recorder::start::OwnFile;
 use crate::history::recorder::storage::Storage;
 use crate::history::writer::Writer;
 use crate::run::driver::{Driver, SideEffect};
@@ -49,7 +53,7 @@ pub struct Services {
     fetches: Receiver<Fetch>,
 }
 
-/// Restores a node from its history file.
+/// Restores a node from its history file. Returns `None` while another server owns that file.
 pub fn start(
     config: Config,
     seed: &Seed,
@@ -58,7 +62,13 @@ pub fn start(
     bytes: u64,
     is_replica: bool,
     platform: Arc<dyn Platform>,
-) -> Result<(MainLoop, Writer, Services), String> {
+) -> Result<Option<(MainLoop, Writer, Services)>, String> {
+    let owner = Owner::default();
+    let claim = owner.claim(&path);
+    if claim.is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
+        return Ok(None);
+    }
+
     let settings = ArchiveSettings {
         retentions: Arc::new(retentions),
         bytes,
@@ -73,9 +83,17 @@ pub fn start(
         catch_up_bytes: queue.machine.scale().of(8 << 20),
         ..settings.for_node(true)
     });
-    let mut node = Node::new(Config { archive, ..config }, seed);
-    let counters = Arc::default();
-    let storage = Storage::open(path, &settings, &mut node, &counters, &queue)?;
+    let setup = NodeSetup {
+        config: Config { archive, ..config },
+        seed: *seed,
+    };
+    let counters = Arc::<HistoryFile>::default();
+    let file = OwnFile {
+        path,
+        owner,
+        counters: counters.clone(),
+    };
+    let (node, storage) = Storage::open(file, &settings, &setup, &queue)?;
     let Storage {
         recorder,
         writer,
@@ -89,7 +107,7 @@ pub fn start(
         readers,
         fetches,
     };
-    Ok((
+    Ok(Some((
         MainLoop {
             node,
             recorder,
@@ -97,7 +115,7 @@ pub fn start(
         },
         writer,
         services,
-    ))
+    )))
 }
 
 impl MainLoop {

@@ -117,6 +117,10 @@ pub(super) fn renewed_certificate(
     };
 
     let has_new_key = key.is_none();
+    // The status reports the lost key for as long as this copy exists.
+    if has_new_key && path.is_file() {
+        let _ = std::fs::rename(&path, directory.join(DAMAGED)); // The new file then fails too.
+    }
     let (identity, pem) = make(&names, now, key)?;
     let origin = match replace(&path, &pem) {
         Ok(()) => Origin::Made {
@@ -129,6 +133,14 @@ pub(super) fn renewed_certificate(
         }
     };
     Ok((identity, origin))
+}
+
+/// The name of a file whose key was unusable.
+const DAMAGED: &str = "local.pem.damaged";
+
+/// The damaged file that a certificate with a new key has replaced, until the operator removes it.
+pub(crate) fn lost_key_file(directory: &Path) -> Option<PathBuf> {
+    Some(directory.join(DAMAGED)).filter(|file| file.exists())
 }
 
 /// The files of one server.

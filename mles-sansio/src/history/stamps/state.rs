@@ -10,7 +10,7 @@ use crate::api::{Config, EntryId, NodeId};
 use crate::channel::channels::Channels;
 use crate::feed::Cursor;
 
-/// What a store knows of the order of arrival. See [`Input::RestoreStamps`](crate::history::Input::RestoreStamps).
+/// What a store knows of the order of arrival. See [`StoredState::stamps`](crate::history::StoredState::stamps).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct StoredStamps {
@@ -54,10 +54,6 @@ impl Stamps {
         now: u64,
     ) {
         self.raise(stored.highest);
-        if self.are_stored() {
-            // The store is read again, and another run may have used it meanwhile.
-            return self.doubt_all();
-        }
         let mut is_outdated = stored.is_outdated;
         for record in stored.state.split_terminator('\0') {
             is_outdated |= self.restore_record(record, channels).is_none();

@@ -9,11 +9,8 @@ impl Node {
     /// Applies the current date before an input: corrects stored dates, and ends the sessions of expired keys.
     #[inline]
     pub(crate) fn check_dates_and_keys(&mut self, input: &Input) {
-        // A store passes its dates one by one, and they have to be corrected together.
-        if !matches!(
-            input,
-            Input::Restore { .. } | Input::History(_) | Input::Silence(_)
-        ) {
+        // Restored messages arrive one by one, and their dates have to be corrected together.
+        if !matches!(input, Input::Restore { .. } | Input::History(_)) {
             self.check_dates();
         }
         // New rules may extend a key that has just expired.

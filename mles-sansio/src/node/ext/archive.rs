@@ -23,13 +23,7 @@ impl Node {
                 self.cx.stamps.raise(deletion.newest.min(self.cx.now.unix));
                 self.delete(deletion, Cause::Restored);
             }
-            Input::RestoreStamps(_) if self.cx.config.archive.is_none() => {}
-            Input::RestoreStamps(stored) => {
-                let cx = &mut self.cx;
-                cx.stamps
-                    .restore(&stored, &mut cx.channels, cx.node_id, cx.now.unix);
-            }
-            Input::RestoreGeneralLoss(loss) => self.restore_general_loss(loss),
+            Input::GeneralLoss(loss) => self.record_general_loss(loss),
             Input::RestoreLoss(loss) => self.restore_loss(&loss, None),
             Input::Delete {
                 caller,
@@ -95,17 +89,6 @@ impl Node {
                 links.offer(&self.cx, &channel, None, |_, _| true);
             }
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
-            Input::RestoreTime { trusted, newest } => {
-                if self.cx.calendar.is_none() {
-                    self.arm_clock_check();
-                }
-                let newest = newest.max(self.cx.channels.latest_date);
-                self.cx
-                    .calendar
-                    .get_or_insert_default()
-                    .restore(self.cx.now, trusted, newest);
-                self.hide_doubted_dates();
-            }
             Input::TrustClock { floor } => {
                 self.cx.trust_clock();
                 if let Some(calendar) = &mut self.cx.calendar {
@@ -116,9 +99,6 @@ impl Node {
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)
             }
-            Input::RestoreSender(channel, sent) => {
-                self.sessions.remember_sent(&self.cx, &channel, sent)
-            } // V7.4
             Input::Backlog(backlog) => {
                 self.sessions.set_backlog(&mut self.cx, backlog);
                 self.peering.links.set_backlog(&mut self.cx, backlog);
@@ -180,7 +160,7 @@ impl Node {
             record.stamp = record.arrival();
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
-                None => self.restore_entry(&channel, record, Noticed::Earlier),
+                None => self.restore_entry(&channel, record),
                 Some(_) if self.holds(&channel, &record) => {}
                 Some(_) => {
                     let mark = Mark::of(&loss, Noticed::Earlier).stamped(record.stamp);
@@ -217,7 +197,7 @@ impl Node {
     }
 
     /// What the windows of all channels have lost. A store that drops evicted messages keeps this
-    /// instead, for [`Input::RestoreLoss`]. A channel has at most 257 losses.
+    /// instead, for [`Node::restore`]. A channel has at most 257 losses.
     pub fn losses(&self) -> impl Iterator<Item = Loss> {
         let channels = self.cx.channels.iter_from(GroupId(0));
         let forgotten = self
@@ -290,7 +270,7 @@ impl Node {
         channel.is_some_and(|channel| channel.archive.refill == Refill::Requested)
     }
 
-    /// A channel has a new entry. That matters to a late restore, and to nodes below that ask for names (Z5).
+    /// A channel has a new entry. That matters to later losses, and to nodes below that ask for names (Z5).
     #[inline]
     pub(crate) fn note_accepted(&mut self, group: GroupId) {
         self.cx.archive.has_accepted_any = true;

@@ -79,7 +79,7 @@ impl Node {
             number: self.cx.now.mono.as_micros() + 1,
             ts,
         };
-        self.restore_general_loss(loss);
+        self.record_general_loss(loss);
         self.cx
             .emit_history(history::Output::GeneralLoss(Box::new(loss)));
     }

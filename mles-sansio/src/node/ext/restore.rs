@@ -1,153 +1,94 @@
-//! Takes entries and losses from the store, even after clients and peers have joined (spec: V2.5, V2.6).
+//! Builds a node from the state of its earlier runs (spec: V2.6).
 
-use alloc::vec::Vec;
-
-use crate::api::{ConnId, GroupId, Name, Record};
-use crate::channel::{Channel, Mark, Noticed};
-use crate::history::{GeneralLoss, Loss};
+use crate::api::{Config, Input, Name, Notice, Now, Output, Record, Seed};
+use crate::bridge::Bridges;
+use crate::context::{Deadline, Work};
+use crate::history::calendar::Calendar;
+use crate::history::{self, GeneralLoss, Restored, StoredState, StoredTime};
 use crate::node::Node;
-use crate::session::report_gap_to_feeds;
-use crate::wire::header::announces;
 
 impl Node {
-    /// `from` is a link whose other end has the message.
-    pub(super) fn restore_loss(&mut self, loss: &Loss, from: Option<ConnId>) {
-        let mark = Mark::of(loss, Noticed::Earlier);
-        let noticed = self.noticed_in_store(&loss.channel);
-        let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
-        self.cx.stamps.raise(mark.stamp);
-        let Some(group) = self.cx.channels.id(&loss.channel) else {
-            if !self
-                .cx
-                .channels
-                .forgotten
-                .inheritance(&loss.channel)
-                .iter()
-                .any(reaches)
-            {
-                self.note_change(&loss.channel, loss.ts);
-                report_gap_to_feeds(&mut self.cx, &loss.channel, loss.ts);
-            }
-            return self.cx.channels.forgotten.add(&loss.channel, mark, true);
-        };
-        let is_new = self.cx.channels.update(group, |channel| {
-            let losses = &mut channel.history.losses;
-            let is_known = losses.iter().any(reaches);
-            if !is_known {
-                losses.record_new(Mark { noticed, ..mark });
-            }
-            losses.record(mark);
-            !is_known
+    /// A node with the state of its earlier runs, and without connections.
+    ///
+    /// `read_messages` passes each stored message and its channel to the function that it gets, in
+    /// the order in which they were stored. The store can therefore be larger than the memory.
+    #[must_use]
+    pub fn restore(
+        config: Config,
+        seed: &Seed,
+        now: Now,
+        stored: StoredState,
+        read_messages: impl FnOnce(&mut dyn FnMut(Name, Record)),
+    ) -> (Self, Restored) {
+        let mut node = Self::new(config, seed);
+        let mut restored = Restored::default();
+        // A bridge would dial for a watched channel, and nobody executes the outputs yet.
+        let bridges = core::mem::replace(&mut node.bridges, Bridges::new(seed, &[]));
+        node.begin_step(now);
+
+        // Deletions come first, so that no deleted message evicts another one.
+        for deletion in stored.deletions {
+            node.restore_input(history::Input::RestoreDeletion(deletion), &mut restored);
+        }
+        read_messages(&mut |channel, record| {
+            restored.read += 1;
+            node.restore_input(Input::Restore { channel, record }, &mut restored);
         });
-        if is_new == Some(true) {
-            self.note_change(&loss.channel, loss.ts);
-            self.report_restored_loss(group, mark, from);
+        for loss in stored.losses {
+            node.restore_input(history::Input::RestoreLoss(loss), &mut restored);
+        }
+        for &loss in &stored.general_losses {
+            node.record_general_loss(loss);
+        }
+
+        for (channel, sent) in stored.senders {
+            node.sessions.remember_sent(&node.cx, &channel, sent); // V7.4
+        }
+        node.restore_watches(stored.watches);
+
+        // This run's dates and stamps follow all stored ones.
+        if let Some(time) = stored.time {
+            node.start_calendar(time, &stored.general_losses);
+        }
+        let cx = &mut node.cx;
+        if let Some(stamps) = stored.stamps.filter(|_| cx.config.archive.is_some()) {
+            cx.stamps
+                .restore(&stamps, &mut cx.channels, cx.node_id, now.unix);
+        }
+
+        node.finish_step(now);
+        node.take_restore_outputs(&mut restored);
+
+        node.bridges = bridges;
+        if !node.cx.config.bridges.is_empty() {
+            node.bridges.recheck_all();
+            let work = Deadline::Work(Work::Unfinished);
+            node.cx.out.timers.arm(now.mono, work);
+        }
+        (node, restored)
+    }
+
+    fn restore_input(&mut self, input: impl Into<Input>, restored: &mut Restored) {
+        self.take_restore_outputs(restored);
+        self.handle_input(self.cx.now, input.into());
+    }
+
+    /// Without connections, no output needs an action.
+    fn take_restore_outputs(&mut self, restored: &mut Restored) {
+        for output in self.cx.out.queue.drain(..) {
+            let is_invalid = matches!(output, Output::Notice(Notice::NotRestored { .. }));
+            restored.invalid += u64::from(is_invalid);
+            restored.has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
     }
 
-    /// The store supplies news of a channel. Before the start, no reader can have passed their place (Z3.6).
-    fn note_change(&mut self, channel: &Name, ts: u64) {
-        if self.has_started() {
-            self.cx.stamps.doubt(channel, ts, self.cx.now.unix);
-        }
-    }
-
-    fn has_started(&self) -> bool {
-        self.cx.archive.has_accepted_any || self.cx.stamps.are_stored()
-    }
-
-    /// V2.5
-    pub(super) fn restore_general_loss(&mut self, loss: GeneralLoss) {
-        if let Some(calendar) = &mut self.cx.calendar {
+    fn start_calendar(&mut self, stored: StoredTime, losses: &[GeneralLoss]) {
+        let newest = stored.newest.max(self.cx.channels.latest_date);
+        let mut calendar = Calendar::new(self.cx.now, stored.trusted, newest);
+        for loss in losses {
             calendar.note_date_of_loss(loss.ts, self.cx.now); // V8.3
         }
-
-        let (mark, channels) = (Mark::from(loss), &mut self.cx.channels);
-        let former = channels.forgotten.of_all_channels;
-        // The same loss gets a later date if its run may have ended only after the start of this one.
-        let same = former.filter(|former| former.origin == mark.origin && former.seq >= mark.seq);
-        if same.is_some_and(|same| same.ts >= mark.ts) {
-            return;
-        }
-        channels.forgotten.of_all_channels = Some(mark);
-        let groups = Vec::from_iter(channels.iter_from(GroupId(0)).map(|(group, _)| group));
-        self.cx.stamps.raise(mark.stamp);
-        self.cx.stamps.doubted = self
-            .cx
-            .stamps
-            .doubted
-            .max(mark.stamp.min(self.cx.stamps.head()));
-        if self.has_started() {
-            self.cx.stamps.doubt_all();
-        }
-        for group in groups {
-            self.cx.channels.update(group, |channel| {
-                let inherited = &mut channel.history.losses.inherited;
-                inherited.retain(|known| Some(*known) != former);
-                inherited.push(mark);
-            });
-            if same.is_none() {
-                self.report_restored_loss(group, mark, None);
-            }
-        }
-    }
-
-    /// A store may become readable only after clients and peers have joined.
-    fn report_restored_loss(&mut self, group: GroupId, mark: Mark, from: Option<ConnId>) {
-        self.sessions
-            .report_restored_gap(&mut self.cx, group, mark.ts); // V2.6
-        self.peering.links.report_loss(&self.cx, group, from, mark);
-    }
-
-    /// Restores an entry. Readers that have had their replay without it get it now (V2.6).
-    pub(crate) fn restore_record(&mut self, name: &Name, mut record: Record) {
-        let cx = &self.cx;
-        let is_read =
-            |channel: &Channel| channel.members.with_token > 0 || !channel.observers.is_empty();
-        let is_news = cx
-            .channels
-            .by_name(name)
-            .map_or(cx.out.stats.sessions > 0, |channel| {
-                is_read(channel) && !channel.has_accepted(cx.node_id, &record)
-            });
-        let is_news = is_news
-            && cx.config.archive.is_some()
-            && cx.deletions.find(name, record.id()).is_none()
-            && !announces(&record.frame, &record.uid, name);
-        let late = is_news.then(|| record.clone());
-        let is_known = cx
-            .channels
-            .by_name(name)
-            .is_some_and(|channel| channel.has_accepted(cx.node_id, &record));
-        let is_foreign = cx.config.archive.is_some() && record.origin != cx.node_id;
-        let noticed = match is_foreign && !is_known {
-            true => self.noticed_in_store(name),
-            false => Noticed::Earlier,
-        };
-        record.stamp = record.arrival();
-        if is_foreign && !is_known && self.has_started() {
-            if self.cx.stamps.are_stored() {
-                self.note_change(name, record.ts);
-            } else {
-                record.stamp = self.cx.stamps.next(record.ts, self.cx.now.unix);
-            }
-        }
-        self.restore_entry(name, record, noticed);
-        if let Some((record, group)) = late.zip(self.cx.channels.id(name)) {
-            self.sessions.send_restored(&mut self.cx, group, &record);
-        }
-    }
-
-    /// What a store supplies after the first entry of this run is news to the clients of this run.
-    fn noticed_in_store(&self, name: &str) -> Noticed {
-        match self.cx.archive.has_accepted_any {
-            true => Noticed::After(
-                self.cx
-                    .channels
-                    .by_name(name)
-                    .map_or(0, |channel| channel.seq),
-            ),
-            false => Noticed::Earlier,
-        }
+        self.cx.calendar = Some(calendar);
+        self.arm_clock_check();
     }
 }

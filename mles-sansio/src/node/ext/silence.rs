@@ -1,8 +1,10 @@
 //! What [silence alarms](crate::silence) mean for channels and links.
 
+use alloc::vec::Vec;
+
 use crate::api::GroupId;
 use crate::node::Node;
-use crate::silence::Input;
+use crate::silence::{Input, Watch};
 
 impl Node {
     /// A channel has a new or restored message of this time.
@@ -20,7 +22,7 @@ impl Node {
             return;
         }
         if let Some((channel, report)) = self.silence.take_due(&mut self.cx) {
-            let earlier = alloc::vec::Vec::from_iter(self.history(&channel));
+            let earlier = Vec::from_iter(self.history(&channel));
             let frame = report.frame(&channel, earlier.into_iter().rev());
             self.announce(&channel, frame);
         }
@@ -37,6 +39,14 @@ impl Node {
     #[cold]
     pub(crate) fn start_watches(&mut self) {
         self.silence.start(&mut self.cx);
+        self.follow_watches();
+        self.peering.links.update_prefixes(&mut self.cx);
+    }
+
+    pub(super) fn restore_watches(&mut self, watches: Vec<Watch>) {
+        for watch in watches {
+            self.silence.restore(&mut self.cx, watch);
+        }
         self.follow_watches();
         self.peering.links.update_prefixes(&mut self.cx);
     }

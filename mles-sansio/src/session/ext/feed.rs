@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use crate::access::{Denial, Refusal, Rules};
 use crate::api::{
-    CloseReason, ConnId, Frame, GroupId, Instant, Name, Notice, Now, Output, Source, Violation,
+    CloseReason, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation,
 };
 use crate::context::Context;
 use crate::feed::{self, List, NamesState, Scope};
@@ -51,8 +51,6 @@ pub(crate) struct Feeds {
     waiting: BTreeSet<ConnId>,
     /// The feeds that read the archive, and so get no broadcasts yet.
     pub(super) catching_up: BTreeSet<ConnId>,
-    /// When each group last got a gap notice for a restored message (V2.6).
-    pub(super) told_of_restore: BTreeMap<GroupId, Instant>,
     /// The replays with their sizes in bytes, oldest first. Some may have ended.
     pub(super) replays: VecDeque<(ConnId, u64)>,
 }
@@ -293,7 +291,6 @@ impl Sessions {
         cx.out.notice(Notice::Left { conn, uid, channel });
         self.feeds.waiting.remove(&conn);
         self.feeds.catching_up.remove(&conn);
-        self.feeds.told_of_restore.remove(&session.group);
         self.feeds.leave(cx, &feed.scope).map(Effect::Released)
     }
 

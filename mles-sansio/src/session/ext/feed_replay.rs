@@ -247,7 +247,6 @@ impl Sessions {
         }
         cx.out.emit(Output::Join { conn, group }); // Z2.1
         self.feeds.catching_up.remove(&conn);
-        self.feeds.told_of_restore.remove(&group);
         self.limit_feed_replays(cx, conn, bytes);
     }
 

@@ -48,50 +48,6 @@ impl Sessions {
         });
     }
 
-    /// Sends a message that the store has supplied late. A feed may have read it from another server, and cannot
-    /// recognize a duplicate by its number, so it gets a gap notice instead. A resumed watcher also
-    /// gets a notice if the message is dated before the start of its replay, because it may have read it.
-    pub(crate) fn send_restored(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
-        let has_expired = cx
-            .retention(group)
-            .is_some_and(|keep| record.ts < keep.expired_before(cx.now.unix));
-        let node = cx.node_id;
-        for group in cx
-            .channels
-            .get(group)
-            .into_iter()
-            .flat_map(|channel| channel.feeds(record.ts))
-        {
-            if self.feeds.told_of_restore.insert(group, cx.now.mono) != Some(cx.now.mono) {
-                cx.out.emit(Output::Broadcast {
-                    group,
-                    except: None,
-                    frames: Frame::text(GAP_NOTICE).into(),
-                });
-            }
-        }
-        self.note_overtaken(group, record.ts);
-        self.send_to_members(cx, group, |_, session| {
-            let numbering = session
-                .numbering
-                .as_ref()
-                .filter(|_| session.is_live() && !session.is_report)?;
-            let is_wanted = session.gaps_from()?.max(session.hidden_before()) <= record.ts;
-            let is_overtaken = record.ts < numbering.notices_from?; // V6.6
-            let since = numbering.since.as_ref();
-            let has_it = numbering.number_of(record, node).is_some()
-                || since.is_some_and(|since| since.covers(record.id()));
-            let frame = || {
-                if has_expired || is_overtaken {
-                    Frame::text(GAP_NOTICE)
-                } else {
-                    envelope::entry(record)
-                }
-            };
-            (is_wanted && !has_it).then(|| frame().into()) // V2.6
-        });
-    }
-
     pub(crate) fn report_deletion_in_catch_up(
         &self,
         cx: &mut Context,

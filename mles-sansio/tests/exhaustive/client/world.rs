@@ -8,7 +8,7 @@ use mles_sansio::client::{
     Client, ClientConfig, ClientInput, ClientNotice, ClientOutput, Goodbye, HistoryOptions,
     Position, ServerFeatures,
 };
-use mles_sansio::history::{self, Retention, Retentions};
+use mles_sansio::history::{self, Retention, Retentions, StoredState};
 use mles_sansio::{ConnId, Ending, Event, Frame, Input, Node, Now, Output, Role, Source};
 
 use super::Step;
@@ -62,7 +62,7 @@ struct Connection {
     group: Option<mles_sansio::GroupId>,
 }
 
-fn new_node(run: usize) -> Node {
+fn new_node(run: usize, now: Now, store: &Store) -> Node {
     let kept = Retentions::new(vec![(Channels::One(ROOM.into()), Retention::Forever)]);
     let mut config = config(&Bounds::of(PAIR));
     config.archive = Some(history::Archive {
@@ -70,7 +70,19 @@ fn new_node(run: usize) -> Node {
         reports_storage: true,
         ..Default::default()
     });
-    Node::new(config, &seed(run))
+    let senders = store.records.iter().filter_map(|record| record.sent);
+    let stored = StoredState {
+        deletions: store.deletions.clone(),
+        losses: store.holes.clone(),
+        senders: senders.map(|sent| (ROOM.into(), sent)).collect(),
+        ..StoredState::default()
+    };
+    let (node, _) = Node::restore(config, &seed(run), now, stored, |add| {
+        for record in &store.records {
+            add(ROOM.into(), record.clone());
+        }
+    });
+    node
 }
 
 fn new_client(run: usize, position: Option<Position>) -> Client {
@@ -92,7 +104,7 @@ impl World {
             ..Now::default()
         };
         let mut world = Self {
-            node: new_node(0),
+            node: new_node(0, now, &Store::default()),
             client: new_client(0, None),
             position: None,
             requests: VecDeque::new(),
@@ -263,7 +275,7 @@ impl World {
         self.facts.store = self.facts.committed.clone();
         self.facts.has_crashed = true;
         self.facts.node_time.unix += 1_000_000;
-        self.node = new_node(1);
+        self.node = new_node(1, self.facts.node_time, &self.facts.store);
         self.start_node()
     }
 
@@ -296,14 +308,6 @@ impl World {
     }
 
     fn start_node(&mut self) -> Checked {
-        let store = self.facts.store.clone();
-        store
-            .inputs()
-            .into_iter()
-            .try_for_each(|input| self.tell_node(input))?;
-        for sent in store.records.iter().filter_map(|record| record.sent) {
-            self.tell_node(history::Input::RestoreSender(ROOM.into(), sent))?;
-        }
         self.accept(OTHER)?;
         let frame = format!(r#"{{"uid":"bob","channel":"{ROOM}"}}"#).into();
         self.tell_node(Event::Frame { conn: OTHER, frame })?;

@@ -48,9 +48,7 @@ fn a_link_and_its_target_share_one_lock(binary: &Binary) {
     let (site, linked) = (Site::new(binary), Site::new(binary));
     let _first = site.start(OPTIONS);
     symlink(&site.file, &linked.file).unwrap();
-    linked
-        .start(OPTIONS)
-        .wait_for_warning(&["another server uses"]);
+    drop(linked.launch(OPTIONS).start_waiting());
 }
 
 fn a_disk_that_is_mounted_late_gets_the_messages(binary: &Binary) {

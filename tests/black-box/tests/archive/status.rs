@@ -188,13 +188,14 @@ fn an_emptied_file_is_reported(binary: &Binary) {
 
 fn a_failed_write_names_its_cause(binary: &Binary) {
     let site = Site::new(binary);
-    let (first, second) = (site.start("--keep 1y"), site.start("--keep 1y"));
-    assert!(
-        site.problem(&second, "history_file_failed")
-            .contains("Another server")
-    );
-    first.stop();
-    site.wait_for_end_of(&second, "history_file_failed");
+    let obstacle = site.folder.path().join("history.db-wal");
+    fs::create_dir(&obstacle).unwrap();
+    let server = site.start("--keep 1y");
+    let text = site.problem(&server, "history_file_failed");
+    assert!(text.contains("history.db-wal"), "{text}");
+
+    fs::remove_dir(obstacle).unwrap();
+    site.wait_for_end_of(&server, "history_file_failed");
 }
 
 fn a_separate_disk_for_payloads_is_watched(binary: &Binary) {

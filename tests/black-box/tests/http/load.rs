@@ -212,7 +212,9 @@ fn what_is_not_stored_gets_202(binary: &Binary) {
         ask(&mut owner.tls(), "POST /mles/d", "", &[0; 70_000]).status,
         202
     );
-    let second = Server::start(binary, &line);
+
+    let unmounted = format!("--history-file {}/disk/history.db", dir.path().display());
+    let second = Server::start(binary, &unmounted);
     assert_eq!(
         ask(&mut second.tls(), "POST /mles/c", "", b"hi").status,
         202

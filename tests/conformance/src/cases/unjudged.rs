@@ -112,7 +112,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V2.5", "the tester cannot make the server's disk fail"),
     (
         "V2.6",
-        "the tester cannot make a server read its store late",
+        "the tester cannot start a second server on the same store",
     ),
     (
         "V3.5",

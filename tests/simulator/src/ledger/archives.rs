@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::{Id, Ledger, Violation};
-use crate::plan::{Action, CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
+use crate::plan::{CHANNELS, EPOCH, HOUR, SKEW_MAX, Time};
 
 /// One channel in the file of a server.
 #[derive(Clone, Default)]
@@ -67,9 +67,7 @@ impl Ledger<'_> {
             if let Some((next, row)) = before.rows.range(end..).next()
                 && next.origin == end.origin
                 && has_later_row(*end)
-                && !(next.number == end.number + 1
-                    && (has_unknown_loss(skipped_from..row.date)
-                        || self.has_vague_hole_of_update(channel, own, *end)))
+                && !(next.number == end.number + 1 && has_unknown_loss(skipped_from..row.date))
             {
                 let evidence = format!(
                     "In {}, server {} has a new hole up to {end}.",
@@ -82,25 +80,6 @@ impl Ledger<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Whether `place` may belong to a vague hole (V9.15) that a rolling update has caused.
-    fn has_vague_hole_of_update(&self, channel: usize, own: &Archive, place: Id) -> bool {
-        let messages = self.messages.iter();
-        let mut copies = messages
-            .filter(|message| message.channel == channel)
-            .flat_map(|message| &message.copies)
-            .filter(|copy| copy.id.origin == place.origin && copy.id > place);
-
-        copies.any(|copy| {
-            let is_vague = own.rows.contains_key(&copy.id) && own.holes[0].contains_key(&copy.id);
-            is_vague
-                && self.steps.iter().any(|step| {
-                    step.action == Action::Overlap
-                        && step.target == copy.receipts[0].server
-                        && (step.at..step.at + step.lasts).contains(&copy.at())
-                })
-        })
     }
 
     /// `own` must contain what `peer` contains. `is_above`: the peer is below this server in the tree.

@@ -30,8 +30,7 @@ impl Ledger<'_> {
     /// unnoticed. The next start finds damage to the log, and salvages the file if the disk allows it.
     pub(super) fn is_damaged_during(&self, server: usize, from: Time, until: Time) -> bool {
         use Action::{
-            Crash, Damage, DamageLog, FullDisk, LowSpace, Overlap, PowerCut, Restart, SlowDisk,
-            StalledDisk,
+            Crash, Damage, DamageLog, FullDisk, LowSpace, PowerCut, Restart, SlowDisk, StalledDisk,
         };
         let mut damaged_until = None;
         for step in self
@@ -47,7 +46,7 @@ impl Ledger<'_> {
             }
         }
         let may_last = !self.has_step_at(server, DamageLog)
-            || [FullDisk, LowSpace, Overlap, SlowDisk, StalledDisk]
+            || [FullDisk, LowSpace, SlowDisk, StalledDisk]
                 .into_iter()
                 .any(|fault| self.has_step_at(server, fault));
         damaged_until.is_some_and(|end| may_last || from <= end)

@@ -16,10 +16,7 @@ impl Ledger<'_> {
         for step in self.steps.iter().rev().filter(|step| step.target == server) {
             let delay = match (step.action, amnesia) {
                 (Action::SlowDisk | Action::StalledDisk, _)
-                | (
-                    Action::Overlap | Action::Crash | Action::Restart,
-                    Amnesia::Cache | Amnesia::Disk,
-                ) => SECOND,
+                | (Action::Crash | Action::Restart, Amnesia::Cache | Amnesia::Disk) => SECOND,
                 // A server with a full disk can still leave a mark, but neither sync it nor put it into a backup.
                 (Action::FullDisk, Amnesia::Cache | Amnesia::Disk) => 61 * SECOND,
                 _ => continue,
@@ -93,7 +90,7 @@ impl Ledger<'_> {
 
     /// Whether a server could write and read its archive between two times. A writer needs a minute to recover.
     pub(super) fn is_healthy(&self, server: usize, from: Time, until: Time) -> bool {
-        use Action::{FullDisk, Overlap, SlowDisk, StalledDisk, ToggleKeep};
+        use Action::{FullDisk, SlowDisk, StalledDisk, ToggleKeep};
         let mut earlier = self
             .steps
             .iter()
@@ -106,7 +103,7 @@ impl Ledger<'_> {
             == 1;
         let has_fault = earlier.any(|step| {
             step.action == ToggleKeep && from <= step.at
-                || matches!(step.action, FullDisk | SlowDisk | StalledDisk | Overlap)
+                || matches!(step.action, FullDisk | SlowDisk | StalledDisk)
                     && from <= step.at + step.lasts + 61 * SECOND
         });
         !has_fault && !is_keep_off && !self.is_damaged_during(server, from, until)
@@ -114,18 +111,17 @@ impl Ledger<'_> {
 
     /// Whether one process has served all clients of a server between two times.
     pub(super) fn has_kept_running(&self, server: usize, from: Time, until: Time) -> bool {
-        use Action::{Crash, Downgrade, Overlap, PowerCut, Restart, Restore, ToggleKeep, Wipe};
+        use Action::{Crash, Downgrade, PowerCut, Restart, Restore, ToggleKeep, Wipe};
         let mut earlier = self
             .steps
             .iter()
             .filter(|step| step.target == server && step.at <= until);
         !self.is_damaged_during(server, from, until)
             && !earlier.any(|step| {
-                step.action == Overlap && from <= step.at + step.lasts + SECOND
-                    || matches!(
-                        step.action,
-                        Crash | Downgrade | PowerCut | Restart | Restore | ToggleKeep | Wipe
-                    ) && from <= step.at
+                matches!(
+                    step.action,
+                    Crash | Downgrade | PowerCut | Restart | Restore | ToggleKeep | Wipe
+                ) && from <= step.at
             })
     }
 
@@ -185,16 +181,9 @@ impl Ledger<'_> {
         self.first_copies.get(&server).is_some_and(|at| *at <= time)
     }
 
-    pub(crate) fn overlaps(&self, server: usize) -> usize {
-        self.steps
-            .iter()
-            .filter(|step| step.action == Action::Overlap && step.target == server)
-            .count()
-    }
-
-    /// Whether all messages pass through one process at a time.
+    /// Whether all messages pass through one server.
     pub(crate) fn is_single(&self) -> bool {
-        self.setup.servers.len() == 1 && !self.has_step(|action| action == Action::Overlap)
+        self.setup.servers.len() == 1
     }
 
     pub(crate) fn has_wrong_clock(&self) -> bool {
@@ -239,9 +228,7 @@ impl Ledger<'_> {
                     && !receipt.is_forgotten()
                     && receipt.at + 2 * SECOND < now
             });
-        // A successor that crashes before it gets the file has stored nothing.
-        let may_lack_file = self.overlaps(server) > 0 && self.has_step_at(server, Action::Crash);
-        self.may_trust_wrong_clock |= may_lose_time || may_lack_file || !has_message;
+        self.may_trust_wrong_clock |= may_lose_time || !has_message;
     }
 
     /// Exception 3: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.
@@ -265,7 +252,7 @@ impl Ledger<'_> {
     }
 
     /// Exception 3: whether a clock that was ahead may have made recent messages expire.
-    pub(super) fn may_expire_early(&self, server: usize, channel: usize) -> bool {
+    pub(crate) fn may_expire_early(&self, server: usize, channel: usize) -> bool {
         self.setup.servers[server].keep[channel] == "1h"
             && self.has_step_at(server, Action::ClockAhead)
     }

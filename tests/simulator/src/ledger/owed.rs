@@ -128,7 +128,7 @@ impl Ledger<'_> {
                 receipt.server == proof.connection.0
                     && receipt.at < proof.until
                     && !receipt.is_forgotten_at(proof.at)
-            }) && !self.has_step_at(proof.connection.0, Action::Overlap)
+            })
         });
         next.into_iter().chain(proof.map(|proof| proof.at)).min()
     }
@@ -140,8 +140,7 @@ impl Ledger<'_> {
                 .receipts
                 .iter()
                 .find(|receipt| receipt.server == server);
-            !self.has_step_at(server, Action::Overlap)
-                && first.is_some_and(|first| times.contains(&first.at))
+            first.is_some_and(|first| times.contains(&first.at))
         };
         let is_between_proofs = reader.up_to_date.windows(2).any(|span| {
             span[0].connection == span[1].connection

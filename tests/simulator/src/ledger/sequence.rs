@@ -140,13 +140,12 @@ impl Ledger<'_> {
             || message.copies.iter().any(|copy| !copy.receipts[0].is_kept)
     }
 
-    /// Exception 3: a file that is damaged, unwritable or shared by two servers has other dates than the window.
+    /// Exception 3: a file that is damaged or unwritable has other dates than the window.
     fn may_have_two_dates(&self, message: &Message, kind: Kind, delivery: &Delivery) -> bool {
-        use Action::{Damage, FullDisk, Overlap, SlowDisk, StalledDisk};
+        use Action::{Damage, FullDisk, SlowDisk, StalledDisk};
         let needs_operator = self.may_keep_wrong_dates()
             && (kind == Kind::Export || self.has_step_at(delivery.server, Damage));
-        let is_behind =
-            self.has_step(|action| matches!(action, FullDisk | SlowDisk | StalledDisk | Overlap));
+        let is_behind = self.has_step(|action| matches!(action, FullDisk | SlowDisk | StalledDisk));
         (kind.is_snapshot() || kind == Kind::Poller)
             && message.copies.iter().any(Accepted::is_misdated)
             && (needs_operator || is_behind)

@@ -93,15 +93,7 @@ impl World<'_> {
             }
             Action::Restart | Action::Start => self.restart(target, until),
             Action::Crash | Action::PowerCut => self.crash(step),
-            Action::Overlap => {
-                // Exception 1: a rolling update begins only when the previous one has passed on the file.
-                if let [predecessor] = self.processes_of(target)[..]
-                    && !self.awaits_file(predecessor)
-                {
-                    self.start_process(target);
-                    self.schedule(until, Event::Stop(predecessor));
-                }
-            }
+            Action::RollingUpdate => self.begin_update(step),
             Action::Backup => self.back_up(target),
             Action::Restore => self.restore(target),
             Action::Wipe => {
@@ -148,6 +140,14 @@ impl World<'_> {
     }
 
     pub(super) fn restart(&mut self, server: usize, at: Time) {
+        self.note_stop(server);
+        self.processes_of(server)
+            .into_iter()
+            .for_each(|process| self.stop_process(process));
+        self.schedule(at, Event::Start(server));
+    }
+
+    pub(super) fn note_stop(&mut self, server: usize) {
         self.count(
             Rare::StopWithFullDisk,
             self.servers[server].machine.has(|state| state.full_disk),
@@ -156,10 +156,6 @@ impl World<'_> {
         if machine.has(|state| state.full_disk.max(state.slow_disk).max(state.stalled_disk)) {
             self.ledger.note_lost_time(server, self.now());
         }
-        self.processes_of(server)
-            .into_iter()
-            .for_each(|process| self.stop_process(process));
-        self.schedule(at, Event::Start(server));
     }
 
     fn crash(&mut self, step: &Step) {

@@ -31,15 +31,14 @@ impl World<'_> {
     pub(super) fn key_of(&self, end: End) -> String {
         match end {
             End::Process(process) => server_key(self.processes[process].server),
-            End::Member(member) => format!("Member {member}"),
-            End::Watcher(watcher) => format!("Watcher {watcher}"),
+            End::Member(_) | End::Watcher(_) | End::BaseClient(_) => end.to_string(),
         }
     }
 
     pub(super) fn name_of(&self, end: End) -> String {
         match end {
             End::Member(member) => self.setup.name_on_stage(member),
-            End::Process(_) | End::Watcher(_) => None,
+            End::Process(_) | End::Watcher(_) | End::BaseClient(_) => None,
         }
         .unwrap_or_else(|| self.key_of(end))
     }

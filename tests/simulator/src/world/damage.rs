@@ -194,11 +194,6 @@ impl World<'_> {
         services.map(Services::errors).unwrap_or_default()
     }
 
-    /// Whether the successor of an earlier rolling update may not have got the file yet.
-    pub(super) fn awaits_file(&self, process: usize) -> bool {
-        self.ledger.overlaps(self.processes[process].server) > 1 && !self.errors(process).is_empty()
-    }
-
     /// `had_errors`: the status before the request. A sender also gives up if the disk is merely slow or short of space.
     pub(super) fn check_status_of_failed_write(&mut self, process: usize, had_errors: bool) {
         let machine = &self.processes[process].threads.machine;

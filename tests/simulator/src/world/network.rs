@@ -13,6 +13,8 @@ pub(super) enum End {
     Process(usize),
     Member(usize),
     Watcher(usize),
+    /// The client of a rolling update.
+    BaseClient(usize),
 }
 
 impl std::fmt::Display for End {
@@ -21,6 +23,7 @@ impl std::fmt::Display for End {
             Self::Process(index) => write!(f, "Process {index}"),
             Self::Member(index) => write!(f, "Member {index}"),
             Self::Watcher(index) => write!(f, "Watcher {index}"),
+            Self::BaseClient(index) => write!(f, "Base client {index}"),
         }
     }
 }
@@ -68,6 +71,10 @@ impl Pipe {
             .any(|queued| matches!(queued.packet, Packet::Written | Packet::Reset))
     }
 
+    pub(super) fn is_idle(&self) -> bool {
+        self.queue.is_empty()
+    }
+
     pub(super) fn carries(&self, flight: usize) -> bool {
         self.queue
             .iter()
@@ -102,7 +109,7 @@ impl World<'_> {
             .into_iter()
             .filter_map(|pipe| match self.pipes[pipe].from {
                 End::Process(process) => Some(self.processes[process].server),
-                End::Member(_) | End::Watcher(_) => None,
+                End::Member(_) | End::Watcher(_) | End::BaseClient(_) => None,
             })
     }
 
@@ -271,6 +278,7 @@ impl World<'_> {
             End::Process(process) => self.process_receives(process, own, packet),
             End::Member(member) => self.member_receives(member, own, packet),
             End::Watcher(watcher) => self.watcher_receives(watcher, packet),
+            End::BaseClient(update) => self.base_client_receives(update, packet),
         }
     }
 }

@@ -123,6 +123,8 @@ impl World<'_> {
             for effect in effects {
                 if let SideEffect::Dial(DialTarget::Peer(peer)) = effect {
                     dials.push(peer.0 as usize);
+                } else if let SideEffect::Restart = effect {
+                    self.schedule(self.now(), Event::Restart(index));
                 }
             }
             self.judge_node(index, &dials);

@@ -36,9 +36,13 @@ impl World<'_> {
     }
 
     pub(super) fn post(&mut self, server: usize, channel: usize, size: usize) {
-        let Some(process) = self.servers[server].process else {
-            return;
-        };
+        if let Some(process) = self.servers[server].process {
+            self.post_to(process, channel, size);
+        }
+    }
+
+    pub(super) fn post_to(&mut self, process: usize, channel: usize, size: usize) {
+        let server = self.processes[process].server;
         let message = self.ledger.add_message(channel, size, None);
         let (frame, receipt) = (
             Frame::text(payload(message, size)),
@@ -47,9 +51,10 @@ impl World<'_> {
         let had_errors = !self.errors(process).is_empty();
         let machine = self.servers[server].machine.clone();
         let before = machine.snapshot();
-        let result = self.request(server, |services, _| {
-            services.publish(caller(channel, Key::Operator), frame)
-        });
+        let services = self.processes[process].services.as_ref();
+        let result =
+            services.and_then(|services| services.publish(caller(channel, Key::Operator), frame));
+        self.settle(process);
         let (published, is_stored) = result.expect("the operator may publish");
         self.ledger.accept(
             message,
@@ -182,28 +187,11 @@ impl World<'_> {
                 None,
             ),
         };
-        let in_window = since
-            .filter(|_| self.ledger.has_wrong_clock() && self.ledger.overlaps(step.target) > 0)
-            .and_then(|date| self.window_since(step, date));
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.erase(CHANNELS[step.channel], name, since)
         }) {
             self.ledger.erase(pages, erasure, is_stored, self.now());
-            self.ledger
-                .allow_deletion(step.channel, &in_window.unwrap_or_default(), self.now());
         }
-    }
-
-    /// The messages that a server's window dates at or after a time. Its pages can show other dates, because two
-    /// overlapping processes each correct a wrong date by themselves.
-    fn window_since(&self, step: &Step, date: u64) -> Option<Vec<Id>> {
-        self.processes[self.servers[step.target].process?].inspect(|node| {
-            let entries = node.history(CHANNELS[step.channel]);
-            let ids = entries
-                .filter(|entry| entry.ts >= date)
-                .map(|entry| entry.id());
-            ids.map(|id| Id::new(id.server, id.number)).collect()
-        })
     }
 
     pub(super) fn delete(&mut self, step: &Step) {

@@ -99,6 +99,7 @@ impl World<'_> {
         config
     }
 
+    /// Nothing happens while another process owns the history file.
     pub(super) fn start_process(&mut self, server: usize) {
         let (index, setup) = (self.processes.len(), &self.setup.servers[server]);
         self.record(None, |_| format!("Server {server} is running."));
@@ -122,7 +123,9 @@ impl World<'_> {
         let (uid, services) = if setup.is_port {
             (self.start_port(server, generation), None)
         } else {
-            let (uid, services) = self.start_node(server, generation, &threads);
+            let Some((uid, services)) = self.start_node(server, generation, &threads) else {
+                return;
+            };
             (uid, Some(services))
         };
         let is_keep_off = self.servers[server].is_keep_off;
@@ -157,7 +160,7 @@ impl World<'_> {
         server: usize,
         generation: usize,
         threads: &Arc<Threads>,
-    ) -> (NodeId, Services) {
+    ) -> Option<(NodeId, Services)> {
         let setup = &self.setup.servers[server];
         let Server {
             machine,
@@ -185,12 +188,12 @@ impl World<'_> {
                 threads.clone(),
             )
         });
+        let (main, writer, services) = started.expect("a server starts with any disk")?;
         self.ledger.note_start(server, self.clock.now());
         if machine.has(|state| state.wrong_clock) {
             self.ledger
                 .note_start_with_wrong_clock(server, self.clock.now());
         }
-        let (main, writer, services) = started.expect("a server starts with any disk");
         *lock(&threads.tap) = self.recording.is_some().then(|| Tap {
             actor: server_key(server),
             inbox: services.inbox().clone(),
@@ -202,10 +205,10 @@ impl World<'_> {
             next: Next::Now,
             is_woken: Box::new(services.writer_signal()),
         });
-        (NodeId::of(&seed), services)
+        Some((NodeId::of(&seed), services))
     }
 
-    /// The running processes of a server. There are two while they overlap.
+    /// The running processes of a server.
     pub(super) fn processes_of(&self, server: usize) -> Vec<usize> {
         let runs = |process: &Process| process.server == server && process.is_running();
         (0..self.processes.len())

@@ -26,6 +26,8 @@ pub(crate) struct Health {
     /// Present from the discovery of damage until the salvage has succeeded.
     pub(crate) damage: Option<String>,
     pub(crate) salvage_error: Option<String>,
+    /// Whether the file has appeared, returned or been salvaged after the start, so that the node may lack its messages.
+    pub(crate) is_unread: bool,
 }
 
 /// Why the file is not being written.

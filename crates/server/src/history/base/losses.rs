@@ -2,7 +2,7 @@
 
 use mles_sansio::Name;
 #[cfg(feature = "history")]
-use mles_sansio::history;
+use mles_sansio::history::StoredState;
 use mles_sansio::history::{GeneralLoss, Loss};
 
 /// The stored form of a loss of all channels.
@@ -10,15 +10,18 @@ pub(crate) fn to_row(loss: GeneralLoss) -> Loss {
     Loss::new(Name::default(), loss.origin, loss.number, loss.ts)
 }
 
-/// The input that restores a stored loss.
+/// Adds the stored losses to a node's state.
 #[cfg(feature = "history")]
-pub(crate) fn to_input(row: Loss) -> history::Input {
-    if !row.channel.is_empty() {
-        return history::Input::RestoreLoss(row);
+pub(crate) fn add_rows(state: &mut StoredState, rows: Vec<Loss>) {
+    for row in rows {
+        if !row.channel.is_empty() {
+            state.losses.push(row);
+            continue;
+        }
+        state.general_losses.push(GeneralLoss {
+            origin: row.origin,
+            number: row.seq,
+            ts: row.ts,
+        });
     }
-    history::Input::RestoreGeneralLoss(GeneralLoss {
-        origin: row.origin,
-        number: row.seq,
-        ts: row.ts,
-    })
 }

@@ -3,9 +3,9 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 
+use mles_sansio::Name;
 use mles_sansio::history::{Archived, Position, Rows, Scan};
 use mles_sansio::internal::{Found, Queries};
-use mles_sansio::{Input, Name};
 use rusqlite::Connection;
 
 use super::source::{check_log, open, with_path};
@@ -16,7 +16,6 @@ use crate::history::file::payloads::FileId;
 use crate::history::file::salvage::check::check_tombstones;
 use crate::history::file::sql::number;
 use crate::history::file::tables::kept::has_archive;
-use crate::history::file::tables::window::Order;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::{purge, read};
 
@@ -125,9 +124,7 @@ impl Inspection {
     }
 
     fn read_window(&mut self, connection: &Connection) -> Result<(), Trouble> {
-        read::read(connection, Order::Written, &mut |input| {
-            self.checked.recent += u64::from(matches!(input, Input::Restore { .. }));
-        })
+        read::verify(connection, || self.checked.recent += 1)
     }
 
     fn read_archive(

@@ -4,8 +4,8 @@ use std::fs;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use mles_sansio::history::{self, Deletion, Retentions};
-use mles_sansio::{EntryId, Input};
+use mles_sansio::EntryId;
+use mles_sansio::history::{Deletion, Retentions};
 use rusqlite::Connection;
 
 use super::source::open;
@@ -26,11 +26,7 @@ use crate::history::file::wal;
 pub fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
     let log = wal::check(path);
     let connection = open(path)?;
-    let records = read_deletions(&connection, &mut |input| {
-        if let Input::History(history::Input::RestoreDeletion(deletion)) = input {
-            found.push(deletion);
-        }
-    });
+    let records = read_deletions(&connection, found);
     log.and(records).and(read_tombstones(&connection, found))
 }
 

@@ -23,7 +23,7 @@ const VERSION: i64 = 2;
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// With this option, SQLite needs no other file, because it ignores the log.
-pub(super) const WITHOUT_LOG: &str = "?immutable=1";
+pub(crate) const WITHOUT_LOG: &str = "?immutable=1";
 
 /// With an exclusive lock, SQLite reads its log without the file `-shm`. A reader can't take that lock, so this option
 /// turns locks off. It is unsafe while a server writes, but such a server has created `-shm`.
@@ -87,7 +87,7 @@ pub(crate) fn open_to_read(path: &Path) -> Result<Connection, Trouble> {
     }
 }
 
-pub(super) fn open_with(path: &Path, options: &str) -> Result<Connection, Trouble> {
+pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
     let written = path.to_string_lossy();
     let written = written

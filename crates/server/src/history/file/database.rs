@@ -5,7 +5,7 @@ use std::hash::RandomState;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use mles_sansio::{DateCorrection, Input, Name};
+use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
 
 use super::archive::Archive;
@@ -16,10 +16,9 @@ use super::pool::Open;
 use super::purge::{self, Purge};
 use super::scrub::Scrub;
 use super::sql::{PAGE_SIZE, checkpoint, number};
-use super::tables::window::Order;
 use super::tables::{create_tables, dates, stamps};
 use super::trouble::Trouble;
-use super::{read, wal};
+use super::wal;
 use crate::history::base::changes::Stored;
 use crate::history::base::location::{PENDING, folder_of, identity, log_of};
 use crate::history::base::platform::Machine;
@@ -35,6 +34,9 @@ mod trim;
 pub(crate) struct Database {
     /// Dropped before the connection.
     readers: Option<Open>,
+    pub(crate) has_opened_archive: bool,
+    /// Whether the file had no tables before it was opened.
+    pub(crate) was_empty: bool,
     pub(crate) flusher: Flusher,
     archive: Option<Archive>,
     purge: purge::Purge,
@@ -70,23 +72,16 @@ pub(crate) struct Database {
 }
 
 impl Database {
-    /// Opens a file, or creates it. If another server has it open, it waits until `patience` is over.
-    pub(crate) fn open(
-        path: &Path,
-        mut patience: Duration,
-        machine: &Machine,
-    ) -> Result<Self, Trouble> {
-        let lock = loop {
-            match Lock::take(path) {
-                Err(Trouble::InUse) if !patience.is_zero() => {
-                    machine.sleep(LOCK_POLL_INTERVAL);
-                    patience = patience.saturating_sub(LOCK_POLL_INTERVAL);
-                }
-                Ok(_) if super::salvage::resume(path)? => {} // The lock was for the former file.
-                taken => break taken?,
-            }
-        };
-        let unsupported = lock.unsupported;
+    /// Opens a file, or creates it.
+    pub(crate) fn open(path: &Path, mut lock: Lock, machine: &Machine) -> Result<Self, Trouble> {
+        if super::salvage::resume(path)? {
+            // The lock was for the former file.
+            let claim = lock.claim.clone();
+            drop(lock);
+            lock = Lock::take(path, claim)?;
+        }
+
+        let unsupported = lock.claim.unsupported;
         let opened = Self::open_locked(path, lock, machine);
         match (unsupported, &opened) {
             (None, _) => {}
@@ -111,7 +106,7 @@ impl Database {
         // Both are opened before the first statement, so that a refusal leaves no log behind.
         let connection = connect_to_locked(path, file)?;
         let for_flusher = connect_to_locked(path, file)?;
-        match has_tables(&connection) {
+        let was_empty = !match has_tables(&connection) {
             // The file of another program must not be changed.
             Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
             tables => wal::check(path).and(tables)?,
@@ -124,6 +119,8 @@ impl Database {
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
+            has_opened_archive: false,
+            was_empty,
             flusher: Flusher::new(path, for_flusher, machine)?,
             machine: machine.clone(),
             archive: None,
@@ -177,13 +174,8 @@ impl Database {
         Ok(())
     }
 
-    /// Passes deletions, entries and losses to `restore`.
-    pub(crate) fn read(&self, order: Order, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
-        read::read(&self.connection, order, restore)
-    }
-
-    pub(crate) fn read_losses(&self, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
-        read::restore_losses(&self.connection, restore)
+    pub(crate) fn connection(&self) -> &Connection {
+        &self.connection
     }
 
     /// Begins a transaction, with new dates for what is in the file.
@@ -258,8 +250,6 @@ fn is_forgotten(forgotten: &HashMap<String, i64>, stored: &Stored) -> bool {
 
 /// Bytes that the write-ahead log keeps when it begins again.
 pub(crate) const LOG_KEPT: u64 = 8 << 20;
-
-const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[cfg(test)]
 mod tests;

@@ -1,36 +1,31 @@
 //! One server at a time writes to a file.
 
 use std::fs::File;
-use std::os::unix::fs::OpenOptionsExt;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use mles_common::io::file::with_suffix;
 use rustix::fs::{FlockOperation, fcntl_lock, flock};
-use rustix::io::Errno;
 
 use super::trouble::Trouble;
+use crate::history::base::claim::{self, Claim};
 use crate::history::base::location::{explain, lock_of, log_of};
 
 /// Keeps other servers from a file. SQLite's own locks are for single reads and writes.
 #[derive(Debug)]
 pub struct Lock {
-    /// `…-lock`, beside the database.
-    own: File,
+    pub(crate) claim: Claim,
     log: PathBuf,
     /// The same beside a symbolic link to the database, where earlier versions have their lock.
     _beside_link: Option<File>,
     pub(crate) database: File,
-    /// The error if the disk does not support locks.
-    pub(crate) unsupported: Option<Errno>,
 }
 
 impl Lock {
-    /// Takes the lock, and creates the files that are missing. No connection of this process may have the database open:
+    /// Opens the database of a claim, and creates it if it is missing. No connection of this process may have it open:
     /// closing any descriptor of a file releases the locks of SQLite, too.
-    pub(crate) fn take(path: &Path) -> Result<Self, Trouble> {
+    pub(crate) fn take(path: &Path, claim: Claim) -> Result<Self, Trouble> {
         let [own_path, link_path] = lock_files(path);
-        let own = open(&own_path)?;
-        let unsupported = lock(&own, FlockOperation::NonBlockingLockExclusive)?;
         let is_other = link_path.canonicalize().ok() != own_path.canonicalize().ok();
         let beside_link = is_other.then(|| File::open(link_path).ok()).flatten();
         if let Some(file) = &beside_link {
@@ -45,12 +40,16 @@ impl Lock {
             let _ = flock(&database, FlockOperation::Unlock);
         }
         Ok(Self {
-            own,
+            claim,
             log: log_of(path),
             _beside_link: beside_link,
             database,
-            unsupported,
         })
+    }
+
+    #[cfg(test)]
+    pub(crate) fn for_test(path: &Path) -> Self {
+        Self::take(path, claim::Owner::default().claim(path).unwrap()).unwrap()
     }
 
     /// Whether a server has the lock.
@@ -68,7 +67,7 @@ impl Drop for Lock {
     /// The record of synced frames ends with its log. An earlier version may write the next log, and keeps no record.
     fn drop(&mut self) {
         if matches!(self.log.try_exists(), Ok(false)) {
-            let _ = self.own.set_len(0);
+            let _ = self.claim.file.set_len(0);
         }
     }
 }
@@ -78,18 +77,17 @@ fn lock_files(path: &Path) -> [PathBuf; 2] {
 }
 
 fn open(path: &Path) -> Result<File, Trouble> {
-    let mut options = File::options();
-    options.read(true).write(true).create(true).truncate(false);
-    let opened = options.mode(0o600).open(path);
-    opened.map_err(|error| Trouble::Passing(explain(path, &error)))
+    claim::open_or_create(path).map_err(|error| trouble_of(path, &error))
 }
 
-/// Returns the error if the disk does not support locks.
-fn lock(file: &File, how: FlockOperation) -> Result<Option<Errno>, Trouble> {
-    match flock(file, how) {
-        Ok(()) => Ok(None),
-        // On SMB it is `ACCESS`.
-        Err(Errno::WOULDBLOCK | Errno::ACCESS) => Err(Trouble::InUse),
-        Err(error) => Ok(Some(error)),
+fn lock(file: &File, how: FlockOperation) -> Result<(), Trouble> {
+    claim::lock(file, how).map(drop).or(Err(Trouble::InUse))
+}
+
+/// Why a file can't be opened or locked.
+pub(crate) fn trouble_of(path: &Path, error: &io::Error) -> Trouble {
+    match error.kind() == ErrorKind::WouldBlock {
+        true => Trouble::InUse,
+        false => Trouble::Passing(explain(path, error)),
     }
 }

@@ -1,4 +1,4 @@
-//! The connections on which other threads read the history file, while the writer has it open.
+//! The connections on which other threads read the history file, while the writer has it locked.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use super::archive::read::Channel;
-use super::connection::connect_to_locked;
+use super::connection::{connect_to_locked, has_tables, open_to_read};
 use super::findings::Findings;
 use super::payloads::Shortage;
 use super::trouble::Trouble;
@@ -36,6 +36,10 @@ pub(crate) struct ReadPool {
 #[derive(Debug, Default)]
 struct State {
     is_open: bool,
+    /// Whether the writer is opening the file again, so that a query should wait.
+    is_paused: bool,
+    /// Whether the writer has no connection.
+    is_unwritten: bool,
     /// Device and inode number of the file that the writer has locked.
     file: Option<(u64, u64)>,
     idle: Vec<Connection>,
@@ -56,6 +60,16 @@ impl Drop for Open {
     }
 }
 
+/// Makes queries wait instead of failing while the pool is closed, until it is dropped.
+pub(crate) struct Pause<'a>(&'a ReadPool);
+
+impl Drop for Pause<'_> {
+    fn drop(&mut self) {
+        lock(&self.0.state).is_paused = false;
+        self.0.returned.notify_all();
+    }
+}
+
 impl ReadPool {
     pub(crate) fn new(path: &Path) -> Self {
         Self {
@@ -68,11 +82,17 @@ impl ReadPool {
         }
     }
 
-    pub(crate) fn open(self: &Arc<Self>, locked: &File) -> Open {
+    pub(crate) fn open(self: &Arc<Self>, locked: &File, is_unwritten: bool) -> Open {
         let mut state = lock(&self.state);
+        state.is_unwritten = is_unwritten;
         state.is_open = true;
         state.file = identity(locked.metadata());
         Open(self.clone())
+    }
+
+    pub(crate) fn pause(&self) -> Pause<'_> {
+        lock(&self.state).is_paused = true;
+        Pause(self)
     }
 
     /// Runs a query in a transaction. An open transaction keeps the log from being emptied, so `query` must not wait
@@ -96,8 +116,16 @@ impl ReadPool {
     }
 
     fn connect(&self) -> Result<Connection, Trouble> {
-        let locked = lock(&self.state).file;
-        let connection = connect_to_locked(&self.path, locked)?;
+        let (locked, is_unwritten) = {
+            let state = lock(&self.state);
+            (state.file, state.is_unwritten)
+        };
+        let mut connection = connect_to_locked(&self.path, locked)?;
+        // An ordinary connection needs the file `-shm`, for which a full disk has no room.
+        if is_unwritten && let Err(Trouble::Passing(_)) = has_tables(&connection) {
+            drop(connection);
+            connection = open_to_read(&self.path)?;
+        }
         connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
         Ok(connection)
     }
@@ -109,7 +137,10 @@ impl ReadPool {
             return Err(Unavailable::Busy);
         }
         state.waiting += 1;
-        let is_taken = |state: &mut State| state.is_open && state.busy == READERS;
+        let is_taken = |state: &mut State| match state.is_open {
+            true => state.busy == READERS,
+            false => state.is_paused,
+        };
         let waited = self.returned.wait_timeout_while(state, WAIT_MAX, is_taken);
         let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);
         state.waiting -= 1;

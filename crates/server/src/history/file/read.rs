@@ -1,57 +1,30 @@
-//! Reads a whole file, as inputs that restore a node.
+//! Reads what a node needs of a file.
 
-use std::path::Path;
-
-use mles_sansio::{Input, history};
+use mles_sansio::history::StoredState;
 use rusqlite::Connection;
 
 use super::archive::senders;
-use super::connection::{WITHOUT_LOG, open_to_read, open_with};
 use super::tables::deletions::{read_deletions, read_losses};
 use super::tables::window::{Order, read_entries};
 use super::tables::{dates, stamps, watches};
 use super::trouble::Trouble;
 use crate::history::base::losses;
 
-/// Reads what can be read of a file that can't be written, or that is damaged.
-pub(crate) fn read_only(path: &Path, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
-    let connection = match open_to_read(path) {
-        Err(Trouble::Passing(_)) => open_with(path, WITHOUT_LOG)?,
-        opened => opened?,
-    };
-    // Backwards, a damaged file has the newest entries: the node takes each only once.
-    read(&connection, Order::Written, restore)
-        .or_else(|_| read(&connection, Order::Backwards, restore))
+/// Reads everything but the entries. An error in one table does not keep the others from `state`.
+pub(crate) fn read_state(connection: &Connection, state: &mut StoredState) -> Result<(), Trouble> {
+    let results = [
+        read_deletions(connection, &mut state.deletions),
+        read_losses(connection).map(|rows| losses::add_rows(state, rows)),
+        senders::read(connection, &mut state.senders),
+        watches::read(connection, &mut state.watches),
+        dates::read(connection).map(|time| state.time = Some(time)),
+        stamps::read(connection).map(|stamps| state.stamps = Some(stamps)),
+    ];
+    results.into_iter().collect()
 }
 
-/// Whether [`read_only`] omits the latest messages, because it can read the file but not its log.
-pub(crate) fn omits_log(path: &Path) -> bool {
-    matches!(open_to_read(path), Err(Trouble::Passing(_))) && open_with(path, WITHOUT_LOG).is_ok()
-}
-
-/// Passes the deletions to `restore`, then all entries in this order, then the losses, the senders and the watches.
-pub(crate) fn read(
-    connection: &Connection,
-    order: Order,
-    restore: &mut dyn FnMut(Input),
-) -> Result<(), Trouble> {
-    // A damaged log must not cost the entries.
-    let deletions = read_deletions(connection, restore);
-    read_entries(connection, order, restore)?;
-    restore_losses(connection, restore)?;
-    senders::read(connection, restore)?;
-    watches::read(connection, restore)?;
-    restore(dates::read(connection)?);
-    restore(history::Input::RestoreStamps(stamps::read(connection)?.into()).into());
-    deletions
-}
-
-pub(crate) fn restore_losses(
-    connection: &Connection,
-    restore: &mut dyn FnMut(Input),
-) -> Result<(), Trouble> {
-    for loss in read_losses(connection)? {
-        restore(losses::to_input(loss).into());
-    }
-    Ok(())
+/// Reads everything that a start reads, and calls `on_entry` for each entry.
+pub(crate) fn verify(connection: &Connection, mut on_entry: impl FnMut()) -> Result<(), Trouble> {
+    read_entries(connection, Order::Written, &mut |_, _| on_entry())?;
+    read_state(connection, &mut StoredState::default())
 }

@@ -194,12 +194,12 @@ fn sums_at(bytes: &[u8], at: usize) -> [u32; 2] {
 #[cfg(test)]
 mod tests {
     use std::fs;
-    use std::time::Duration;
 
     use super::*;
     use crate::history::base::platform::Machine;
     use crate::history::file::connection::connect;
     use crate::history::file::database::Database;
+    use crate::history::file::lock::Lock;
     use crate::history::file::sql::checkpoint;
     use crate::test_dir::TestDir;
 
@@ -207,7 +207,7 @@ mod tests {
     fn only_a_bad_frame_that_was_synced_is_damage() {
         let folder = TestDir::new();
         let path = folder.path().join("history.db");
-        let database = Database::open(&path, Duration::ZERO, &Machine::default()).unwrap();
+        let database = Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
         let connection = connect(&path).unwrap();
         let commit_three = || {
             let insert = "INSERT INTO forgotten VALUES (random(), 0);".repeat(3);

@@ -1,17 +1,16 @@
 //! Connects the recorder, the writer and the readers of a history file, and starts their threads.
 
-use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use mles_common::io::thread::{SERVICE, spawn};
 use mles_sansio::history::Fetch;
 
+use super::start::OwnFile;
 use super::{Recorder, WriterHandle};
 use crate::Node;
 use crate::base::inbox::Inbox;
-use crate::history::base::counters::HistoryFile;
+use crate::history::base::node_setup::NodeSetup;
 use crate::history::base::platform::Machine;
 use crate::history::config::ArchiveSettings;
 use crate::history::file::pool::{READERS, ReadPool};
@@ -19,9 +18,6 @@ use crate::history::queue::{Batch, Queue};
 use crate::history::readers::fetches::{answer_fetch, serve};
 use crate::history::writer::Writer;
 use crate::history::writer::start::Opened;
-
-/// How long the old server of a rolling update may keep the file before senders are warned.
-const HANDOVER_MAX: Duration = Duration::from_secs(60);
 
 /// The parts that use the history file, before they have threads.
 pub(crate) struct Storage {
@@ -32,28 +28,32 @@ pub(crate) struct Storage {
 }
 
 impl Storage {
-    /// Restores the history. Returns `None` if the file must not be used.
+    /// Builds the node from the file. There is no storage if the file must not be used.
     pub(crate) fn open(
-        path: PathBuf,
+        file: OwnFile,
         settings: &ArchiveSettings,
-        node: &mut Node,
-        counters: &Arc<HistoryFile>,
+        setup: &NodeSetup,
         queue: &Arc<Queue>,
-    ) -> Result<Option<Self>, String> {
-        let Some(opened) = Writer::open(path, settings, node, counters, queue)? else {
-            return Ok(None);
-        };
-        let Opened {
+    ) -> Result<(Node, Option<Self>), String> {
+        let (node, opened) = Writer::open(
+            file.path,
+            file.owner,
+            settings,
+            setup,
+            &file.counters,
+            queue,
+        )?;
+        let Some(Opened {
             writer,
             readers,
             mark,
-            was_in_use,
-        } = opened;
+        }) = opened
+        else {
+            return Ok((node, None));
+        };
+
         let (requests, fetches) = channel();
         let recorder = Recorder::with(WriterHandle {
-            was_in_use,
-            handover_deadline: was_in_use.then(|| queue.machine.now() + HANDOVER_MAX),
-            reports: Vec::new(),
             queue: queue.clone(),
             reader: readers.clone(),
             fetches: requests,
@@ -64,27 +64,33 @@ impl Storage {
             retentions: settings.retentions.clone(),
             mark,
         });
-        Ok(Some(Self {
+        let storage = Self {
             recorder,
             writer,
             readers,
             fetches,
-        }))
+        };
+        Ok((node, Some(storage)))
     }
 }
 
-/// Restores the history and starts the threads, unless the file must not be used.
+/// Builds the node from the file, and starts the threads unless the file must not be used.
 pub(crate) fn start(
-    path: PathBuf,
+    file: OwnFile,
     settings: &ArchiveSettings,
-    node: &mut Node,
-    counters: &Arc<HistoryFile>,
-    inbox: Inbox,
-) -> Result<Recorder, String> {
-    let queue = Arc::new(Queue::new(inbox, Machine::default()));
-    let Some(storage) = Storage::open(path, settings, node, counters, &queue)? else {
-        return Ok(Recorder::default());
+    setup: &NodeSetup,
+    inbox: &Inbox,
+) -> Result<(Node, Recorder), String> {
+    let queue = Arc::new(Queue::new(inbox.clone(), Machine::default()));
+    let (node, storage) = Storage::open(file, settings, setup, &queue)?;
+    let Some(storage) = storage else {
+        let recorder = Recorder {
+            inbox: inbox.clone(),
+            ..Recorder::default()
+        };
+        return Ok((node, recorder));
     };
+
     let no_thread = |error| format!("cannot start a thread: {error}");
     spawn("history", SERVICE, move || storage.writer.run()).map_err(no_thread)?;
     if !settings.retentions.keeps_nothing() {
@@ -110,5 +116,5 @@ pub(crate) fn start(
         }
         spawn("backlog", SERVICE, move || queue.watch()).map_err(no_thread)?;
     }
-    Ok(storage.recorder)
+    Ok((node, storage.recorder))
 }

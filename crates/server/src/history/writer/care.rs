@@ -1,12 +1,13 @@
 //! Looks after the file between transactions: checks it, salvages it, and measures the archive.
 
+use std::fs::File;
 use std::time::{Duration, Instant};
 
 use mles_sansio::history::Input;
 
 use super::{Writer, opened};
 use crate::history::base::health::WriteError;
-use crate::history::base::location::folder_of;
+use crate::history::base::location::{folder_of, identity};
 use crate::history::file::closed;
 use crate::history::file::lock::Lock;
 use crate::history::file::payload_file::{PayloadFile, Verdict};
@@ -18,7 +19,7 @@ use crate::history::queue::backlog::WriterState;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// A file up to this size is checked as soon as it is open. A larger one waits until clients have caught up.
+/// A file up to this size is checked or salvaged at the start. A larger one waits until clients have caught up.
 const SMALL_FILE: u64 = 16 << 20;
 const CHECK_DELAY: Duration = Duration::from_secs(10 * 60);
 
@@ -33,8 +34,10 @@ const PAYLOADS: usize = 1000;
 
 #[derive(Debug)]
 pub(super) struct Care {
-    /// Lets clients read a damaged file that the writer has closed. The readers are dropped before the lock.
+    /// Lets clients read a file that the writer has closed. The readers are dropped before the lock.
     pub(super) standby: Option<(Open, Lock)>,
+    /// Keeps the archive readable while the file can't be opened for writing.
+    pub(super) read_only: Option<(Open, File)>,
     /// Whether damage may have cost messages that no hole or loss records yet.
     pub(super) has_unknown_loss: bool,
     /// Whether [`Writer::announce_loss`] is due.
@@ -57,6 +60,7 @@ impl Care {
     pub(super) fn new(now: Instant) -> Self {
         Self {
             standby: None,
+            read_only: None,
             has_unknown_loss: false,
             has_lost: false,
             needs_adoption: false,
@@ -89,7 +93,6 @@ impl Writer {
         if !self.policy.is_complete() {
             return Ok(None);
         }
-        self.search_marks(now);
         if self.care.needs_adoption && self.queue.is_saved() {
             opened(&mut self.database)?.adopt_window()?;
             self.care.needs_adoption = false;
@@ -152,6 +155,11 @@ impl Writer {
         Ok(())
     }
 
+    pub(super) fn is_small(&self) -> bool {
+        let bytes = self.path.metadata().map_or(0, |file| file.len());
+        bytes <= self.queue.machine.scale().of(SMALL_FILE)
+    }
+
     /// Returns the time of the next check.
     fn check_if_due(&mut self, now: Instant) -> Result<Instant, Trouble> {
         if self.counters.health().read_error.is_some() {
@@ -165,8 +173,8 @@ impl Writer {
         if let Some(at) = self.care.next_check.filter(|at| *at > now) {
             return Ok(at);
         }
+        let is_small = self.is_small();
         let database = opened(&mut self.database)?;
-        let is_small = database.sizes()[0] <= self.queue.machine.scale().of(SMALL_FILE);
         if self.care.next_check.is_none() && !is_small && !database.may_lack_payloads()? {
             return Ok(*self.care.next_check.insert(now + CHECK_DELAY));
         }
@@ -205,27 +213,28 @@ impl Writer {
         Ok(true)
     }
 
-    /// Closes the damaged file for writing, but keeps other servers from it.
+    /// Closes the file for writing, but lets clients read it.
     pub(super) fn stand_by(&mut self) -> Result<(), Trouble> {
         if let Some(moved) = self
             .database
             .take()
             .filter(|database| !database.is_in_place())
         {
-            moved.leave();
+            self.leave(moved);
             // Whatever is in its place now may be intact.
             self.counters.health().damage = None;
             return Err(Trouble::Passing("it was moved".to_owned()));
         }
         if self.care.standby.is_none() {
+            self.care.read_only = None;
             closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;
-            let lock = Lock::take(&self.path)?;
-            self.care.standby = Some((self.readers.open(&lock.database), lock));
+            let lock = self.lock()?;
+            self.care.standby = Some((self.readers.open(&lock.database, true), lock));
         }
         Ok(())
     }
 
-    fn try_salvage(&mut self, began: Instant, why: &str) {
+    pub(super) fn try_salvage(&mut self, began: Instant, why: &str) {
         let result = self.salvage(why);
         let (now, mut health) = (self.queue.machine.now(), self.counters.health());
         match result {
@@ -269,7 +278,9 @@ impl Writer {
         filled?;
         let result = replacement.result;
         self.care.has_unknown_loss |= result.may_lack_more;
+        let knew_file = self.knows_file();
         let aside = replacement.install()?;
+        self.known_file = identity(self.path.metadata()).filter(|_| knew_file);
         (self.care.has_lost, self.care.needs_adoption) = (true, true);
         tracing::warn!(
             "--history-file: '{}' is damaged ({why}): renamed it to '{}', and copied its contents to a new file; {result}",

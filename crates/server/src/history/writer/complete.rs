@@ -3,12 +3,10 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use mles_sansio::{BATCH, Input, history};
+use mles_sansio::history;
 
-use super::restore::{open, read_damaged};
 use super::{TRIM_MIN, Writer, opened};
 use crate::base::inbox::Message;
-use crate::history::file::closed;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Waiting;
 use crate::history::queue::backlog::WriterState;
@@ -53,6 +51,7 @@ impl Displaced {
 impl Writer {
     pub(super) fn begin_comparison(&mut self) -> Result<(), Trouble> {
         self.reopen()?;
+        self.counters.health().is_unread = !self.knows_file();
         let database = opened(&mut self.database)?;
         database.begin(&self.pending.changes.corrections)?;
         database.measure_window()?;
@@ -70,6 +69,7 @@ impl Writer {
         let corrections = taken.changes.corrections.clone();
         self.keep(&mut taken);
         self.comparison.has_skipped_large |= taken.has_skipped_large;
+        let is_unread = self.counters.health().is_unread;
         let database = opened(&mut self.database)?;
         corrections
             .iter()
@@ -83,8 +83,8 @@ impl Writer {
             if row != Some(0) {
                 self.comparison.held += stored.record.cost();
             }
-            // A node that has ended has not learned what its predecessor deleted.
-            if row.is_none() && (self.policy.is_complete() || !database.is_deleted(&stored)?) {
+            // A node that has not read the file does not know what the file has deleted.
+            if row.is_none() && !(is_unread && database.is_deleted(&stored)?) {
                 missing.push(stored);
             }
         }
@@ -115,8 +115,11 @@ impl Writer {
             held,
             has_skipped_large,
         } = std::mem::take(&mut self.comparison);
+        // A node that has not read the file has recorded no losses for its rows, so they all stay.
+        let is_unread = self.counters.health().is_unread;
         // The archive may still need rows to fill its holes.
         let removes_all = self.displaced.may_exist
+            && !is_unread
             && self.policy.is_complete()
             && self.missed_kept.is_none()
             && !self.care.needs_adoption
@@ -134,9 +137,11 @@ impl Writer {
         let mut dropped: Vec<i64> = rows.into_values().filter(|id| *id != 0).collect();
         // Small messages take more place in the file than in the history.
         let own = used / all * (all - dropped.len() as u64);
-        database.limit = own.max(2 * held) + self.queue.machine.scale().of(TRIM_MIN);
+        database.limit = match is_unread {
+            true => u64::MAX,
+            false => own.max(2 * held) + self.queue.machine.scale().of(TRIM_MIN),
+        };
         dropped.sort_unstable_by(|one, other| other.cmp(one));
-        // A node that has ended has not seen its predecessor's rows, and so has recorded no losses for them.
         database.dropped = match (removes_all || used > database.limit) && !is_closed {
             true => dropped,
             false => Vec::new(),
@@ -149,72 +154,12 @@ impl Writer {
             self.report_failure();
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;
-            // This also wakes the node's thread, which then passes on the reports that it holds.
             self.queue.inbox.send(history::Input::Repair);
             tracing::info!("--history-file: it is complete again");
+            if is_unread {
+                self.queue.inbox.send(Message::UnreadFile);
+            }
         }
         self.succeed(false)
-    }
-
-    /// Opens the file, unless it is open and still in its place.
-    fn reopen(&mut self) -> Result<(), Trouble> {
-        if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
-            moved.leave();
-            self.counters.health().read_error = None;
-        }
-        if self.database.is_none() {
-            // Another server may have added messages since. A clock that is behind must not make right dates wrong.
-            let now = self.queue.machine.unix();
-            for correction in &mut self.pending.changes.corrections {
-                let elapsed = now.saturating_sub(correction.now);
-                correction.now += elapsed;
-                correction.latest_right += elapsed;
-            }
-            self.care.standby = None;
-            closed::check(&self.path, &self.settings).map_err(Trouble::Foreign)?;
-            // Clients must learn of a loss before any later message.
-            if self.care.has_unknown_loss {
-                self.pass_on_loss();
-            }
-            let opened = self
-                .restore(|restore| open(&self.path, Duration::ZERO, &self.queue.machine, restore));
-            self.care.has_unknown_loss |= match &opened {
-                // In the node, the file's older loss has just replaced the one that waits for its commit.
-                Ok(_) => self.pending.turn.has_unknown_hole,
-                Err(trouble) => matches!(trouble, Trouble::Damaged(_)),
-            };
-            if opened.is_ok() || self.care.has_unknown_loss {
-                self.pass_on_loss();
-            }
-            if let Err(Trouble::Damaged(_)) = opened {
-                self.restore(|restore| read_damaged(&self.path, restore));
-            }
-            self.database = Some(opened?);
-        }
-        self.open_archive()
-    }
-
-    fn pass_on_loss(&mut self) {
-        if let Some(loss) = self.inherit_loss() {
-            self.queue.inbox.send(loss);
-        }
-    }
-
-    /// Passes what `reader` finds in the file to the running node.
-    fn restore<T>(&self, reader: impl FnOnce(&mut dyn FnMut(Input)) -> T) -> T {
-        let mut read = 0;
-        let result = reader(&mut |input| {
-            read += usize::from(matches!(input, Input::Restore { .. }));
-            self.queue.inbox.send(input);
-            if read > 0 && read % BATCH == 0 {
-                self.queue.wait_for_node();
-            }
-        });
-        if read > 0 {
-            self.queue.wait_for_node();
-            let path = self.path.display();
-            tracing::info!("--history-file: read {read} messages from '{path}'");
-        }
-        result
     }
 }

@@ -18,8 +18,6 @@ const COPY_AFTER: Duration = Duration::from_secs(10 * 60);
 /// Time between tries to repair the file; it doubles from one to the other.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(60);
-/// Time between tries to lock a file that another server uses.
-const LOCK_RETRY: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
@@ -177,8 +175,8 @@ impl Policy {
         self.state = State::Failed { retry_at: now };
     }
 
-    pub(super) fn failed(&mut self, now: Instant, is_in_use: bool) {
-        let retry_at = now + if is_in_use { LOCK_RETRY } else { self.pause };
+    pub(super) fn failed(&mut self, now: Instant) {
+        let retry_at = now + self.pause;
         self.pause = RETRY_MAX.min(2 * self.pause);
         self.state = match self.state == State::Repairing && self.is_closed {
             true => State::GivenUp,
@@ -196,7 +194,7 @@ mod tests {
         let mut now = Instant::now();
         let mut policy = Policy::new(now);
         for seconds in [1, 2, 4, 8, 16, 32, 60, 60] {
-            policy.failed(now, false);
+            policy.failed(now);
             let retry_at = now + Duration::from_secs(seconds);
             assert!(
                 matches!(policy.next(now, None, || false), Operation::Take { until, .. } if until == Some(retry_at))
@@ -210,10 +208,10 @@ mod tests {
     fn a_stop_gets_one_last_repair() {
         let now = Instant::now();
         let mut policy = Policy::new(now);
-        policy.failed(now, false);
+        policy.failed(now);
         policy.took(now, true);
         assert_eq!(policy.next(now, None, || false), Operation::BeginComparison);
-        policy.failed(now, false);
+        policy.failed(now);
         assert_eq!(policy.next(now, None, || false), Operation::End);
     }
 }

@@ -1,9 +1,9 @@
-//! Opens the history file at the start of a server, and runs the writer.
+//! Reads the history file at the start of a server, and runs the writer.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use mles_sansio::Now;
+use mles_sansio::NodeId;
 
 use super::care::Care;
 use super::complete::{Comparison, Displaced};
@@ -11,12 +11,16 @@ use super::deferral::Deferral;
 use super::log::LOG_MAX;
 use super::marks::Marks;
 use super::policy::Policy;
-use super::restore::{is_partly_read, open_first};
+use super::restore::{Extent, Reading, Restorer};
 use super::{Next, Pending, TRIM_MIN, Writer};
 use crate::Node;
+use crate::history::base::claim::Owner;
 use crate::history::base::counters::HistoryFile;
+use crate::history::base::location::identity;
+use crate::history::base::node_setup::{NodeSetup, start_time};
 use crate::history::config::ArchiveSettings;
 use crate::history::file::closed;
+use crate::history::file::database::Database;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::Queue;
@@ -27,67 +31,26 @@ pub(crate) struct Opened {
     pub(crate) readers: Arc<ReadPool>,
     /// The file that marks the history as incomplete.
     pub(crate) mark: PathBuf,
-    /// Whether another server had the file.
-    pub(crate) was_in_use: bool,
 }
 
 impl Writer {
-    /// Restores the history. Returns `None` if the file must not be used.
+    /// Builds the node from the file. There is no writer if the file must not be used.
     pub(crate) fn open(
         path: PathBuf,
+        owner: Owner,
         settings: &ArchiveSettings,
-        node: &mut Node,
+        setup: &NodeSetup,
         counters: &Arc<HistoryFile>,
         queue: &Arc<Queue>,
-    ) -> Result<Option<Opened>, String> {
+    ) -> Result<(Node, Option<Opened>), String> {
         closed::check(&path, settings)
             .map_err(|why| format!("can't use '{}': {why}", path.display()))?;
-        let machine = &queue.machine;
-        let opened = open_first(&path, node, machine);
-        let was_in_use = matches!(opened, Err(Trouble::InUse));
-        let readers = Arc::new(ReadPool::new(&path));
-        readers.findings.report_to(queue, counters);
-        counters.health().path.clone_from(&path);
-        let is_keeping = !settings.retentions.keeps_nothing();
-        let marks = Marks::new(&path, node, machine);
-        let mut writer = Writer {
-            path,
-            settings: settings.clone(),
-            config: node.config().clone(),
-            database: None,
-            readers: readers.clone(),
-            queue: queue.clone(),
-            counters: counters.clone(),
-            policy: Policy::new(machine.now()),
-            pending: Pending::default(),
-            comparison: Comparison::default(),
-            displaced: Displaced::new(machine.now()),
-            deferral: Deferral::default(),
-            marks,
-            care: Care::new(machine.now()),
-            delayed: 0,
-            missed_kept: None,
-            log_limit: LOG_MAX,
-            first_stamps: node.stamps(),
-            has_failed: false,
-        };
-        writer.care.has_unknown_loss =
-            matches!(&opened, Err(trouble) if is_partly_read(&writer.path, trouble));
-        let started = opened.and_then(|mut database| {
-            let held = node.stats().history_bytes;
-            database.limit = 2 * held + machine.scale().of(TRIM_MIN);
-            let is_complete = held == 0 || !database.is_new();
-            writer.database = Some(database);
-            writer.open_archive()?;
-            match is_complete {
-                true => writer.policy.took(machine.now(), false),
-                false => writer.policy.found_incomplete(machine.now()),
-            }
-            Ok(())
-        });
-        match started {
+        let mut writer = Self::new(path, owner, settings, setup, counters, queue);
+
+        let (mut node, opened) = writer.restore(setup);
+        match opened.and_then(|database| writer.begin(database, &node)) {
             Ok(()) => {}
-            Err(Trouble::Foreign(why)) if is_keeping => {
+            Err(Trouble::Foreign(why)) if !settings.retentions.keeps_nothing() => {
                 let path = writer.path.display();
                 return Err(format!(
                     "--keep: can't use '{path}': {why}; give another --history-file"
@@ -95,27 +58,128 @@ impl Writer {
             }
             Err(Trouble::Foreign(why)) => {
                 writer.refuse(&why);
-                return Ok(None);
+                return Ok((node, None));
             }
-            Err(trouble) => writer.fail(trouble),
+            Err(trouble) => {
+                if writer.database.is_none() {
+                    writer.keep_readable();
+                }
+                writer.fail(trouble);
+            }
         }
-        // A server that still runs may yet store its messages.
-        if (!was_in_use || writer.care.has_unknown_loss)
-            && let Some(loss) = writer.inherit_loss()
-        {
-            let now = Now {
-                unix: machine.unix(),
-                ..Now::default()
-            };
-            node.step(now, loss).for_each(drop);
+
+        writer.care.has_unknown_loss |= writer.marks.find(&writer.path);
+        if let Some(loss) = writer.take_unknown_loss() {
+            node.step(start_time(&queue.machine), loss).for_each(drop);
         }
         counters.set_open(true);
-        Ok(Some(Opened {
+        let opened = Opened {
             mark: writer.marks.own.clone(),
+            readers: writer.readers.clone(),
             writer,
+        };
+        Ok((node, Some(opened)))
+    }
+
+    fn new(
+        path: PathBuf,
+        owner: Owner,
+        settings: &ArchiveSettings,
+        setup: &NodeSetup,
+        counters: &Arc<HistoryFile>,
+        queue: &Arc<Queue>,
+    ) -> Self {
+        let readers = Arc::new(ReadPool::new(&path));
+        readers.findings.report_to(queue, counters);
+        counters.health().path.clone_from(&path);
+
+        let now = queue.machine.now();
+        Self {
+            marks: Marks::new(&path, NodeId::of(&setup.seed), &queue.machine),
+            path,
+            owner,
+            known_file: None,
+            settings: settings.clone(),
+            config: setup.config.clone(),
+            database: None,
             readers,
-            was_in_use,
-        }))
+            queue: queue.clone(),
+            counters: counters.clone(),
+            policy: Policy::new(now),
+            pending: Pending::default(),
+            comparison: Comparison::default(),
+            displaced: Displaced::new(now),
+            deferral: Deferral::default(),
+            care: Care::new(now),
+            delayed: 0,
+            missed_kept: None,
+            log_limit: LOG_MAX,
+            first_stamps: None,
+            has_failed: false,
+        }
+    }
+
+    /// Returns the node, and the file if it can be written.
+    fn restore(&mut self, setup: &NodeSetup) -> (Node, Result<Database, Trouble>) {
+        let machine = self.queue.machine.clone();
+        let began = machine.now();
+
+        // The salvage of a large file would delay all messages, so it runs later, and ends with a restart.
+        let mut whole = self.read_whole(setup);
+        if let Err(Trouble::Damaged(why)) = &whole
+            && self.is_small()
+        {
+            self.try_salvage(began, why);
+            self.care.standby = None;
+            whole = self.read_whole(setup);
+        }
+
+        let (reading, opened) = match whole {
+            Ok((reading, database)) => (reading, Ok(database)),
+            Err(trouble) => {
+                let restorer = Restorer {
+                    setup,
+                    machine: &machine,
+                    has_failed: true,
+                };
+                (
+                    restorer.read_without_writing(&self.path, &trouble),
+                    Err(trouble),
+                )
+            }
+        };
+        let seconds = (machine.now() - began).as_secs_f32();
+        reading.log(&self.path, seconds, start_time(&machine));
+
+        let Reading { node, extent, .. } = reading;
+        self.known_file = identity(self.path.metadata()).filter(|_| extent == Extent::Whole);
+        self.care.has_unknown_loss |= extent == Extent::Part;
+        self.first_stamps = node.stamps();
+        self.marks.follow(&node);
+        (node, opened)
+    }
+
+    fn read_whole(&self, setup: &NodeSetup) -> Result<(Reading, Database), Trouble> {
+        let database = self.open_database()?;
+        let restorer = Restorer {
+            setup,
+            machine: &self.queue.machine,
+            has_failed: !self.policy.is_complete(),
+        };
+        Ok((restorer.read_whole(database.connection())?, database))
+    }
+
+    /// Prepares the file that the node has read for its first transaction.
+    fn begin(&mut self, database: Database, node: &Node) -> Result<(), Trouble> {
+        let database = self.database.insert(database);
+        database.limit = 2 * node.stats().history_bytes + self.queue.machine.scale().of(TRIM_MIN);
+        let forgotten = database.drop_forgotten();
+        self.open_archive().and(forgotten)?;
+
+        if self.policy.is_complete() {
+            self.policy.took(self.queue.machine.now(), false);
+        }
+        Ok(())
     }
 
     /// The writer's thread.

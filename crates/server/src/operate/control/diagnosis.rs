@@ -28,6 +28,7 @@ use crate::keys::{Usage, rate};
 use crate::operate::metrics::Snapshot;
 use crate::settings::changes;
 use crate::settings::warnings::former_address_warning;
+use crate::tls::self_signed::lost_key_file;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -111,6 +112,9 @@ impl Operator {
             check_keys(&mut status, keys);
         }
         self.check_changes(&mut status);
+        for (code, text) in self.start_problems.all() {
+            status.add(code, text);
+        }
         if let Some(count) = self.alerts.repeated_crashes() {
             let text = format!(
                 "The server has stopped {count} times in 24 hours without a shutdown. Look for the cause in the \
@@ -333,6 +337,19 @@ impl Operator {
     fn check_certificates(&self, status: &mut Status) {
         if let Some(warning) = former_address_warning(&self.settings) {
             status.add(Code::AddressChanged, format!("Invitation {warning}"));
+        }
+        let directory = self.settings.inventory.data_directory.as_deref();
+        if let Some(file) = directory
+            .filter(|_| self.settings.local_mode())
+            .and_then(lost_key_file)
+        {
+            let text = format!(
+                "The self-signed certificate was damaged, so it has a new key, and links with the old pin fail. Restore \
+                 the file from a backup and restart the server, or send new links from 'mles invite LABEL --show'. \
+                 Then remove '{}'.",
+                file.display()
+            );
+            status.add(Code::CertificateKeyLost, text);
         }
         let certificates = &self.meter.sources.certificates;
         let file_errors = lock(&certificates.file_errors).clone();

@@ -18,6 +18,7 @@ use super::lists::Emit;
 use super::protocol::{BLOCK_MAX, ClientFilter, Reply, Request};
 use super::requests::{self, Backend};
 use crate::base::node_handle::NodeHandle;
+use crate::base::start_problems::StartProblems;
 use crate::history::base::progress::OnProgress;
 use crate::history::base::selection::{self, Count};
 use crate::history::handle::History;
@@ -44,6 +45,7 @@ pub(crate) struct Operator {
     pub(crate) incoming: IncomingBudget,
     pub(crate) watchers: Watchers,
     pub(crate) alerts: Arc<super::alerts::Alerts>,
+    pub(crate) start_problems: Arc<StartProblems>,
     pub(crate) orders: crate::acme::OrderStates,
     /// The settings in use.
     pub(crate) settings: Arc<Settings>,

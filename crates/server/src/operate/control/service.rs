@@ -1,12 +1,10 @@
 //! Accepts control connections. Each has its own thread, because a request can take minutes.
 
-use std::fs::DirBuilder;
 use std::io::{self, BufReader};
 use std::os::fd::OwnedFd;
-use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use mles_common::io::panics::spawn_for_connection;
@@ -16,72 +14,31 @@ use mles_connection::accept::{Listener, Listening};
 use super::protocol::{LINE_MAX, NoLine, Reply, read_line, write_line};
 use super::requests::{Backend, answer};
 use super::socket_file::{SocketFile, name_for};
-use crate::base::installation::data_directory;
-use crate::base::periodic;
-use crate::base::periodic::Trigger;
-
-/// The control socket of a server, which may still wait for its path.
-#[derive(Debug)]
-pub(crate) struct ControlService {
-    _control: Arc<OnceLock<Control>>,
-    _retry: Option<Trigger>,
-}
-
-impl ControlService {
-    /// Listens on `path`, or else in the data directory. If that fails, it logs why, and the server runs without it.
-    /// If another server uses the path, as in a rolling update, this one waits for it up to `patience`.
-    pub(crate) fn start(
-        path: Option<PathBuf>,
-        port: u16,
-        patience: Duration,
-        backend: impl Backend,
-    ) -> Option<Self> {
-        let path = path.or_else(|| Some(created_data_directory()?.join(name_for(port))))?;
-        let shown = path.display().to_string();
-        let listen = move || Control::listen(&path, IDLE_MAX, backend.clone());
-        let (control, mut retry) = (Arc::new(OnceLock::new()), None);
-        match listen() {
-            Ok(listening) => {
-                tracing::debug!("the control socket is '{shown}'");
-                control.get_or_init(|| listening);
-            }
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                tracing::warn!(
-                    "no control socket: cannot listen on '{shown}': {error}; unless this server replaces that one, \
-                     choose another path with --control"
-                );
-                let control = Arc::downgrade(&control);
-                let attempt = move || {
-                    let Some((control, Ok(listening))) =
-                        control.upgrade().map(|control| (control, listen()))
-                    else {
-                        return false;
-                    };
-                    control.get_or_init(|| listening);
-                    tracing::info!("took over the control socket '{shown}'");
-                    true
-                };
-                let started = periodic::retry("control", patience, attempt);
-                retry = started
-                    .inspect_err(|why| tracing::warn!("no control socket: {why}"))
-                    .ok();
-            }
-            Err(error) => {
-                tracing::warn!("no control socket: cannot listen on '{shown}': {error}; {ADVICE}")
-            }
-        }
-        Some(Self {
-            _control: control,
-            _retry: retry,
-        })
-    }
-}
+use crate::base::installation::created_data_directory;
 
 /// A control socket that accepts connections until it is closed or dropped.
 #[derive(Debug)]
-pub(super) struct Control(Mutex<Option<(SocketFile, Listening)>>);
+pub(crate) struct Control(Mutex<Option<(SocketFile, Listening)>>);
 
 impl Control {
+    /// Listens on `path`, or else in the data directory. An error is a clause that says what to do.
+    pub(crate) fn start(
+        path: Option<PathBuf>,
+        port: u16,
+        backend: impl Backend,
+    ) -> Result<Self, String> {
+        let path = match path {
+            Some(path) => path,
+            None => created_data_directory()?.join(name_for(port)),
+        };
+        let shown = path.display();
+        let control = Self::listen(&path, IDLE_MAX, backend).map_err(|error| {
+            format!("cannot listen on '{shown}': {error}; choose another path with --control")
+        })?;
+        tracing::debug!("the control socket is '{shown}'");
+        Ok(control)
+    }
+
     /// `idle_max` is the time in which a command has to send each request, and to take each reply.
     pub(super) fn listen(
         path: &Path,
@@ -129,24 +86,6 @@ impl Drop for Control {
     }
 }
 
-/// A server may be meant to write nothing, so a missing data directory causes no warning.
-fn created_data_directory() -> Option<PathBuf> {
-    let Some(directory) = data_directory(&|name| std::env::var_os(name)) else {
-        tracing::debug!("no control socket: neither XDG_DATA_HOME nor HOME is set");
-        return None;
-    };
-    if let Err(error) = DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(&directory)
-    {
-        let shown = directory.display();
-        tracing::info!("no control socket: cannot create '{shown}': {error}; {ADVICE}");
-        return None;
-    }
-    Some(directory)
-}
-
 /// Answers requests until the connection ends or exceeds a limit.
 fn serve(stream: &UnixStream, idle_max: Duration, backend: &impl Backend) {
     if stream.set_write_timeout(Some(idle_max)).is_err() {
@@ -173,5 +112,3 @@ fn refuse(stream: &UnixStream, why: String) {
 pub(super) const CONNECTIONS_MAX: usize = 8;
 
 const IDLE_MAX: Duration = Duration::from_secs(10);
-
-const ADVICE: &str = "to use commands such as mles status, choose another path with --control";

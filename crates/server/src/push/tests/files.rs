@@ -23,7 +23,7 @@ fn encodings(text: &str) -> [Vec<u8>; 2] {
 #[test]
 fn the_key_opens_in_other_forms() {
     let dir = TestDir::new();
-    let read = |bytes: &[u8]| ServerKey::open(&dir.file("push.key", bytes), false);
+    let read = |bytes: &[u8]| ServerKey::read(&dir.file("push.key", bytes)).map(Option::unwrap);
     let public = read(KEY.as_bytes()).unwrap().public();
     let sec1 = include_str!("../samples/push-sec1.key");
     for bytes in encodings(KEY).into_iter().chain([sec1.into()]) {
@@ -95,7 +95,7 @@ fn turning_off_does_not_wait_for_the_write_rate() {
 fn the_sample_key_opens() {
     let dir = TestDir::new();
     let path = dir.file("push.key", KEY);
-    let key = ServerKey::open(&path, false).unwrap();
+    let key = ServerKey::read(&path).unwrap().unwrap();
     assert_eq!(
         key.public(),
         "BH-wCh_PYeTTSuLJRaLLdf9V9-YhYO7ohLvxqXumxndCvFmHdVOJkVzWnLMHey1AYp3OINnFDDGOHSR_HEPbhCg"

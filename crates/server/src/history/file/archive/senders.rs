@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 use std::ops::Range;
 
-use mles_sansio::history::{self, Commit};
-use mles_sansio::{Input, Sent};
+use mles_sansio::history::Commit;
+use mles_sansio::{Name, Sent};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::history::file::trouble::Trouble;
@@ -84,7 +84,10 @@ pub(super) fn prune(connection: &Connection) -> Result<(), Trouble> {
     Ok(())
 }
 
-pub(crate) fn read(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+pub(crate) fn read(
+    connection: &Connection,
+    senders: &mut Vec<(Name, Sent)>,
+) -> Result<(), Trouble> {
     if !connection.table_exists(None, "sender")? {
         return Ok(());
     }
@@ -100,16 +103,8 @@ pub(crate) fn read(connection: &Connection, restore: &mut dyn FnMut(Input)) -> R
             row.get::<_, i64>(2),
         ) && let Some(number) = NonZeroU64::new(high as u64)
         {
-            restore(
-                history::Input::RestoreSender(
-                    name.into(),
-                    Sent {
-                        sender: sender as u64,
-                        number,
-                    },
-                )
-                .into(),
-            );
+            let sender = sender as u64;
+            senders.push((name.into(), Sent { sender, number }));
         }
     }
     Ok(())

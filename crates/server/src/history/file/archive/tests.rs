@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use mles_common::io::clock::Clock;
 use mles_sansio::access::Channels;
@@ -20,6 +19,7 @@ use crate::history::base::changes::Stored;
 use crate::history::base::location::folder_of;
 use crate::history::file::connection::connect;
 use crate::history::file::database::Database;
+use crate::history::file::lock::Lock;
 use crate::history::file::pool::ReadPool;
 use crate::test_dir::TestDir;
 
@@ -83,7 +83,7 @@ impl Fixture {
     }
 
     fn open(path: &Path, settings: &ArchiveSettings) -> Database {
-        let mut database = Database::open(path, Duration::ZERO, &Default::default()).unwrap();
+        let mut database = Database::open(path, Lock::for_test(path), &Default::default()).unwrap();
         database
             .open_archive(settings, &Arc::new(ReadPool::new(path)))
             .unwrap();

@@ -23,27 +23,31 @@ const UPKEEP_ROWS: usize = 1000;
 const READER_PATIENCE: Duration = Duration::from_millis(200);
 
 impl Database {
-    pub(crate) fn has_opened_archive(&self) -> bool {
-        self.readers.is_some()
-    }
-
-    /// Opens or creates the archive, and lets other threads read.
+    /// Opens or creates the archive. Other threads can read from now on, even if that fails.
     pub(crate) fn open_archive(
         &mut self,
         settings: &ArchiveSettings,
         readers: &Arc<ReadPool>,
     ) -> Result<(), Trouble> {
-        if !self.has_opened_archive() {
-            if settings.is_closed {
-                closed::mark(&self.connection)?;
-            }
-            let files = Files::new(&self.path, readers.shortage.clone(), &self.machine);
-            let opened = Archive::open(&self.connection, files, settings);
-            self.archive = opened.inspect_err(|_| self.roll_back())?;
-            self.measure_window()?;
-            self.readers = Some(readers.open(&self._lock.database));
+        let prepared = self.prepare_archive(settings, readers);
+        self.readers
+            .get_or_insert_with(|| readers.open(&self._lock.database, false));
+        self.has_opened_archive = prepared.is_ok();
+        prepared
+    }
+
+    fn prepare_archive(
+        &mut self,
+        settings: &ArchiveSettings,
+        readers: &ReadPool,
+    ) -> Result<(), Trouble> {
+        if settings.is_closed {
+            closed::mark(&self.connection)?;
         }
-        Ok(())
+        let files = Files::new(&self.path, readers.shortage.clone(), &self.machine);
+        let opened = Archive::open(&self.connection, files, settings);
+        self.archive = opened.inspect_err(|_| self.roll_back())?;
+        self.measure_window()
     }
 
     /// When messages have to be removed, even if no new ones arrive.

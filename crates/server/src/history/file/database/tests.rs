@@ -18,6 +18,7 @@ use crate::history::base::unavailable::Unavailable;
 use crate::history::config::ArchiveSettings;
 use crate::history::contents::export;
 use crate::history::file::connection::connect;
+use crate::history::file::lock::Lock;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::purge::window_index;
 use crate::history::file::select::select;
@@ -47,7 +48,7 @@ fn open(folder: &TestDir) -> Database {
         retentions: Arc::new(Retentions::new(rules)),
         ..ArchiveSettings::default()
     };
-    let mut database = Database::open(&path, Duration::ZERO, &machine).unwrap();
+    let mut database = Database::open(&path, Lock::for_test(&path), &machine).unwrap();
     database
         .open_archive(&settings, &Arc::new(ReadPool::new(&path)))
         .unwrap();
@@ -222,7 +223,7 @@ fn readers_do_not_open_a_file_that_has_replaced_the_writers() {
     let backup = filled(&elsewhere, 1..=3).path.clone();
     let content = std::fs::read(&backup).unwrap();
     let readers = Arc::new(ReadPool::new(&path));
-    let mut database = Database::open(&path, Duration::ZERO, &Machine::default()).unwrap();
+    let mut database = Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
     database
         .open_archive(&ArchiveSettings::default(), &readers)
         .unwrap();

@@ -2,21 +2,21 @@
 
 use std::os::unix::fs::{FileExt, symlink};
 use std::sync::Arc;
-use std::time::Duration;
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Deletion, IdRange, Retention, Retentions};
-use mles_sansio::{Entry, EntryId, Frame, Input, NodeId, history};
+use mles_sansio::{Entry, EntryId, Frame, NodeId};
 
 use super::*;
 use crate::history::base::changes::{Changes, Stored, Turn};
 use crate::history::config::ArchiveSettings;
 use crate::history::file::archive::skipped;
 use crate::history::file::database::Database;
+use crate::history::file::lock::Lock;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::purge::Purge;
 use crate::history::file::tables::deletions;
-use crate::history::writer::restore::read_damaged;
+use crate::history::writer::restore::guess_losses;
 use crate::test_dir::TestDir;
 
 const COUNT: &str = "SELECT count(*) FROM archived JOIN kept ON kept.id = channel JOIN origin USING (server) WHERE name = 'room'";
@@ -58,7 +58,8 @@ impl Fixture {
             retentions: Arc::new(Retentions::new(rules)),
             ..ArchiveSettings::default()
         };
-        let mut database = Database::open(&path, Duration::ZERO, &Machine::default()).unwrap();
+        let mut database =
+            Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
         database
             .open_archive(&settings, &Arc::new(ReadPool::new(&path)))
             .unwrap();
@@ -108,7 +109,7 @@ impl Fixture {
     /// Checks the file as if it were large.
     fn is_intact(&self) -> bool {
         let readers = Arc::new(ReadPool::new(&self.path));
-        let _open = readers.open(&File::open(&self.path).unwrap());
+        let _open = readers.open(&File::open(&self.path).unwrap(), false);
         check::check(&readers, &folder_of(&self.path), false, 0).is_ok()
     }
 
@@ -254,13 +255,8 @@ fn a_guessed_loss_ends_before_deleted_messages() {
         .map(|seq| Deletion::new("room".into(), IdRange::new(7, seq, seq), 1000 + seq));
     deletions::record(&connect(&file.path).unwrap(), &deletions).unwrap();
     file.destroy_roots(&["lost"]);
-    let mut restored = Vec::new();
-    read_damaged(&file.path, &mut |input| {
-        if let Input::History(history::Input::RestoreLoss(loss)) = input {
-            restored.push(loss.seq);
-        }
-    });
-    assert_eq!(restored, [997]);
+    let guessed = guess_losses(&connect(&file.path).unwrap(), &deletions);
+    assert_eq!(Vec::from_iter(guessed.iter().map(|loss| loss.seq)), [997]);
     assert_eq!(file.salvage(), (0, true));
     assert_eq!(file.number("SELECT seq FROM lost"), 997);
 }
@@ -274,7 +270,8 @@ fn the_window_replaces_an_unreadable_message_of_a_channel_that_is_no_longer_kept
     );
     assert_eq!(file.salvage(), (0, false));
     assert_eq!(file.number(COUNT), 999);
-    let mut database = Database::open(&file.path, Duration::ZERO, &Machine::default()).unwrap();
+    let mut database =
+        Database::open(&file.path, Lock::for_test(&file.path), &Machine::default()).unwrap();
     let readers = Arc::new(ReadPool::new(&file.path));
     database
         .open_archive(&ArchiveSettings::default(), &readers)

@@ -1,8 +1,8 @@
 //! The trusted time, and corrections of stored dates (spec: S2.5, V8).
 
+use mles_sansio::DateCorrection;
 use mles_sansio::Scope;
-use mles_sansio::history::{self, DoubtedDates, TrustedTime};
-use mles_sansio::{DateCorrection, Input};
+use mles_sansio::history::{DoubtedDates, StoredTime, TrustedTime};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use super::kept::latest_archived;
@@ -47,7 +47,7 @@ fn read_times<const N: usize>(
         .filter(|times: &[u64; N]| times.iter().all(|micros| *micros < 1 << 53)))
 }
 
-pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
+pub(crate) fn read(connection: &Connection) -> Result<StoredTime, Trouble> {
     let mut trusted = None;
     if let Some([date, lead, observed]) = read_times(connection, "clock")? {
         let time = trusted.insert(TrustedTime::at(date));
@@ -65,7 +65,7 @@ pub(crate) fn read(connection: &Connection) -> Result<Input, Trouble> {
     } else {
         newest
     };
-    Ok(history::Input::RestoreTime { trusted, newest }.into())
+    Ok(StoredTime { trusted, newest })
 }
 
 /// Corrects the dates of the window's tables.

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::RangeInclusive;
 
-use mles_sansio::history::{self, Deletion, Loss};
-use mles_sansio::{Input, Name, NodeId};
+use mles_sansio::history::{Deletion, Loss};
+use mles_sansio::{Name, NodeId};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params};
 
@@ -134,7 +134,7 @@ pub(crate) fn record_losses(
 
 pub(crate) fn read_deletions(
     connection: &Connection,
-    restore: &mut dyn FnMut(Input),
+    deletions: &mut Vec<Deletion>,
 ) -> Result<(), Trouble> {
     if !connection.table_exists(None, "deletion")? {
         return Ok(());
@@ -143,9 +143,7 @@ pub(crate) fn read_deletions(
         .prepare("SELECT channel, server, low, high, record FROM deletion ORDER BY rowid")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
-        if let Some(deletion) = parse(checksum::values(row)?) {
-            restore(history::Input::RestoreDeletion(deletion).into());
-        }
+        deletions.extend(parse(checksum::values(row)?));
     }
     Ok(())
 }

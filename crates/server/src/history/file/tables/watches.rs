@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use mles_sansio::silence::{self, Watch};
-use mles_sansio::{Input, Name};
+use mles_sansio::Name;
+use mles_sansio::silence::Watch;
 use rusqlite::{Connection, params};
 
 use crate::history::file::trouble::Trouble;
@@ -30,7 +30,7 @@ pub(crate) fn record(
     Ok(())
 }
 
-pub(crate) fn read(connection: &Connection, restore: &mut dyn FnMut(Input)) -> Result<(), Trouble> {
+pub(crate) fn read(connection: &Connection, watches: &mut Vec<Watch>) -> Result<(), Trouble> {
     if !connection.table_exists(None, "watch")? {
         return Ok(());
     }
@@ -39,8 +39,7 @@ pub(crate) fn read(connection: &Connection, restore: &mut dyn FnMut(Input)) -> R
     while let Some(row) = rows.next()? {
         // Rows that no server has written are left out.
         if let (Ok(channel), Ok(since)) = (row.get_ref(0)?.as_str(), row.get::<_, Option<i64>>(1)) {
-            let watch = Watch::new(channel.into(), since.map(i64::unsigned_abs));
-            restore(silence::Input::Restore(watch).into());
+            watches.push(Watch::new(channel.into(), since.map(i64::unsigned_abs)));
         }
     }
     Ok(())

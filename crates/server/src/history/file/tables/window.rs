@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 use std::convert::identity;
 
-use mles_sansio::{Entry, Input, Name, NodeId, Record, Sent};
-use rusqlite::{Connection, OptionalExtension, Row};
+use mles_sansio::{Entry, Name, NodeId, Record, Sent};
+use rusqlite::{Connection, Row};
 
 use super::stamps;
 use crate::history::base::changes::Stored;
@@ -20,8 +20,6 @@ pub(crate) const ROW_BYTES: u64 = 64;
 pub(crate) enum Order {
     Written,
     Backwards,
-    /// A writer that recovers from a failure can add entries after later ones.
-    Dated,
 }
 
 /// Whether entries have a column. Files of earlier versions lack `sent` and `who`.
@@ -39,7 +37,7 @@ pub(crate) fn sent_column(connection: &Connection) -> Result<&'static str, Troub
 pub(crate) fn read_entries(
     connection: &Connection,
     order: Order,
-    restore: &mut dyn FnMut(Input),
+    add: &mut dyn FnMut(Name, Record),
 ) -> Result<(), Trouble> {
     let mut channels: HashMap<i64, Name> = HashMap::new();
     let mut select = connection.prepare("SELECT id, name FROM channel")?;
@@ -54,45 +52,26 @@ pub(crate) fn read_entries(
     let checksum = checksum::column(connection, "entry")?;
     let stamp = stamps::column(connection, "entry")?;
     let mut result = Ok(());
-    let mut visit = |row: &Row<'_>| -> rusqlite::Result<()> {
+    let visit = |row: &Row<'_>| -> rusqlite::Result<()> {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
         if let (Some(channel), Some(record)) = (channel, record(row, &mut uids))
             && is_intact(row)?
             && let Some(stamp) = stamps::parse(row.get_ref(8)?, record.ts)
         {
-            let record = Record { stamp, ..record };
-            let channel = channel.clone();
-            restore(Input::Restore { channel, record });
+            add(channel.clone(), Record { stamp, ..record });
         } else if result.is_ok() {
             result = Err(Trouble::altered("entry"));
         }
         Ok(())
     };
-    let select = |clause: &str| {
-        connection.prepare(&format!(
-            "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum}, {stamp} FROM entry {clause}"
-        ))
+    let direction = match order {
+        Order::Written => "ASC",
+        Order::Backwards => "DESC",
     };
-    match order {
-        Order::Written => select("ORDER BY id")?
-            .query_map([], visit)?
-            .try_for_each(identity)?,
-        Order::Backwards => select("ORDER BY id DESC")?
-            .query_map([], visit)?
-            .try_for_each(identity)?,
-        Order::Dated => {
-            // Only the ids are sorted, because SQLite sorts in memory.
-            let mut ids = connection.prepare("SELECT id FROM entry ORDER BY ts, seq, id")?;
-            let mut by_id = select("WHERE id = ?")?;
-            for id in ids.query_map([], |row| row.get::<_, i64>(0))? {
-                // A damaged table can fail to find its own row.
-                by_id
-                    .query_row([id?], &mut visit)
-                    .optional()?
-                    .ok_or_else(|| Trouble::altered("entry"))?;
-            }
-        }
-    }
+    let mut select = connection.prepare(&format!(
+        "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum}, {stamp} FROM entry ORDER BY id {direction}"
+    ))?;
+    select.query_map([], visit)?.try_for_each(identity)?;
     result
 }
 

@@ -52,13 +52,7 @@ pub(crate) struct Alerts {
 }
 
 impl Alerts {
-    /// A predecessor that still runs has not crashed.
-    pub(crate) fn open(
-        settings: &Settings,
-        port: u16,
-        has_predecessor: bool,
-        push: &PushCounters,
-    ) -> Self {
+    pub(crate) fn open(settings: &Settings, port: u16, push: &PushCounters) -> Self {
         let beside_history = settings
             .history
             .file
@@ -73,7 +67,7 @@ impl Alerts {
         let mut memory = path.as_deref().and_then(read).unwrap_or_default();
 
         memory.crashes.retain(is_recent);
-        if memory.is_running && !has_predecessor {
+        if memory.is_running {
             memory.crashes.insert(0, Timestamp::now().as_second());
             memory.crashes.truncate(CRASHES_KEPT);
         }
@@ -136,7 +130,6 @@ impl Alerts {
         let _writing = lock(&self.writing);
         let memory = lock(&self.memory).clone();
         let bytes = serde_json::to_vec(&memory).expect("all keys are strings");
-        // A predecessor writes the same file when it stops.
         let write = |path: &Path| read(path) == Some(memory) || file::replace(path, &bytes).is_ok();
         // A missing directory may belong to a disk that is not mounted yet.
         let has_directory = |path: &&Path| directory_of(path).is_dir();

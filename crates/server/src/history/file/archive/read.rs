@@ -8,13 +8,11 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use bytes::{Bytes, BytesMut};
-use mles_sansio::history::{
-    Archived, Deletion, Hole, HoleKind, Position, Rows, Scan, Stub, Tombstone,
-};
+use mles_sansio::history::{Archived, Hole, HoleKind, Position, Rows, Scan, Stub, Tombstone};
 use mles_sansio::internal::{Visitor, parse_stored_sent};
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record};
 use rusqlite::types::ValueRef::{self, Integer};
-use rusqlite::{CachedStatement, Connection, OptionalExtension, Row, params};
+use rusqlite::{CachedStatement, Connection, OptionalExtension, Row};
 
 use super::notes::{FULL_BYTES, noted};
 use crate::history::file::checksum;
@@ -23,7 +21,7 @@ use crate::history::file::payload_file::{Flaw, PayloadFile};
 use crate::history::file::payloads::FileId;
 use crate::history::file::sql::frame_with;
 use crate::history::file::tables::kept::{ALL_CHANNELS, channel_id, key};
-use crate::history::file::tables::stamps;
+use crate::history::file::tables::{deletions, stamps};
 use crate::history::file::trouble::Trouble;
 
 /// One channel, which the archive may not have.
@@ -329,13 +327,8 @@ impl Rows for Channel<'_> {
     }
 
     fn deleted_at(&self, id: EntryId) -> Result<Option<u64>, Trouble> {
-        let select = "SELECT record FROM deletion WHERE channel = ?1 AND server = ?2 AND low <= ?3 AND high >= ?3";
-        let mut select = self.connection.prepare_cached(select)?;
-        let values = params![self.name, id.server as i64, id.number as i64];
-        let record: Option<String> = select.query_row(values, |row| row.get(0)).optional()?;
-        Ok(record
-            .and_then(|it| Deletion::parse(&it))
-            .map(|it| it.newest))
+        let deletion = deletions::find(self.connection, self.name, id)?;
+        Ok(deletion.map(|it| it.newest))
     }
 }
 

@@ -10,6 +10,7 @@ use super::repeats::Suspects;
 use super::room::Room;
 use super::senders::Runs;
 use crate::history::file::payloads::{FileId, Files};
+use crate::history::file::tables::deletions;
 use crate::history::file::tables::kept::{ALL_CHANNELS, channel_id, key, latest_archived};
 use crate::history::file::trouble::Trouble;
 
@@ -186,13 +187,9 @@ impl<'a> Tables<'a> {
 
     /// The end of a loss. If its last messages are deleted anyway, the message before them decides.
     pub(super) fn last_undeleted(&self, loss: &Loss) -> Result<EntryId, Trouble> {
-        let select = "SELECT ifnull(min(low) - 1, ?3) FROM deletion WHERE channel = ?1 AND server = ?2 AND ?3 BETWEEN low AND high";
-        let values = params![&*loss.channel, loss.id().server as i64, loss.seq as i64];
-        let number: i64 = self
-            .connection
-            .prepare_cached(select)?
-            .query_row(values, |row| row.get(0))?;
-        Ok(EntryId::new(loss.origin, number as u64))
+        let deletion = deletions::find(self.connection, &loss.channel, loss.id())?;
+        let number = deletion.map_or(loss.seq, |it| it.range.low.saturating_sub(1));
+        Ok(EntryId::new(loss.origin, number))
     }
 
     /// Records a loss, unless the archive accounts for its message (V4.6).

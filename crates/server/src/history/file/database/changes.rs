@@ -154,14 +154,7 @@ impl Database {
 
     /// Whether the file's log of deletions contains an entry.
     pub(crate) fn is_deleted(&self, stored: &Stored) -> Result<bool, Trouble> {
-        let select =
-            "SELECT 1 FROM deletion WHERE channel = ? AND server = ? AND ? BETWEEN low AND high";
-        let id = stored.record.id();
-        Ok(self.connection.prepare_cached(select)?.exists((
-            &*stored.channel,
-            id.server as i64,
-            id.number as i64,
-        ))?)
+        Ok(deletions::find(&self.connection, &stored.channel, stored.record.id())?.is_some())
     }
 
     /// Adds deletions to the log, whose messages the file does not have.

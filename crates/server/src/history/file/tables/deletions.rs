@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::RangeInclusive;
 
 use mles_sansio::history::{Deletion, Loss};
-use mles_sansio::{Name, NodeId};
+use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, params};
 
@@ -16,6 +16,14 @@ use crate::history::file::trouble::Trouble;
 
 /// The table keeps this many records, which is more than the node does (V3.7).
 const RECORDS_MAX: i64 = 60_000;
+
+/// One search in the index `deletion_by_length` for each number of digits in the length of a range.
+const FIND: &str = "WITH RECURSIVE size (digits, span) AS \
+        (VALUES (1, 10) UNION ALL SELECT digits + 1, span * 10 FROM size WHERE digits < 18) \
+    SELECT channel, server, low, high, record FROM size CROSS JOIN deletion \
+    WHERE channel = ?1 AND server = ?2 AND length(high - low) = digits \
+        AND low BETWEEN ?3 - span AND ?3 AND high >= ?3 \
+    ORDER BY low";
 
 /// Creates the tables, unless the file has them.
 pub(crate) fn add_tables(connection: &Connection) -> Result<(), Trouble> {
@@ -55,17 +63,42 @@ pub(crate) fn record(connection: &Connection, deletions: &[Deletion]) -> Result<
 /// If the last messages of a loss are deleted, makes the loss end before them. Call it after [`record`], for a channel
 /// that is not kept. An archive that adopts the channel later records no hole for a loss whose last message is deleted.
 pub(crate) fn shorten_loss(connection: &Connection, deletion: &Deletion) -> Result<(), Trouble> {
-    let before = "(SELECT min(low) - 1 FROM deletion \
-                  WHERE channel = ?1 AND server = ?2 AND lost.seq BETWEEN low AND high)";
-    let update = format!(
-        "UPDATE lost SET seq = {before} WHERE channel = ?1 AND substr(origin, 1, 6) = ?3 AND {before} > 0"
-    );
     let (channel, server) = (&*deletion.channel, deletion.range.server);
-    let values = params![channel, server as i64, &server.to_be_bytes()[2..]];
-    let mut update = connection.prepare_cached(&update)?;
-    // Another deleted range may end just before this one.
-    while update.execute(values)? > 0 {}
+    let select = "SELECT origin, seq FROM lost WHERE channel = ? AND substr(origin, 1, 6) = ?";
+    let mut select = connection.prepare_cached(select)?;
+    let values = params![channel, &server.to_be_bytes()[2..]];
+    let losses = select.query_map(values, |row| <(Vec<u8>, i64)>::try_from(row))?;
+
+    for (origin, seq) in losses.collect::<Result<Vec<_>, _>>()? {
+        let mut number = seq as u64;
+        // Another deleted range may end just before this one.
+        while let Some(found) = find(connection, channel, EntryId { server, number })?
+            && found.range.low > 1
+        {
+            number = found.range.low - 1;
+        }
+        let update = "UPDATE lost SET seq = ?3 WHERE channel = ?1 AND origin = ?2 AND seq > ?3";
+        let values = params![channel, origin, number as i64];
+        connection.prepare_cached(update)?.execute(values)?;
+    }
     Ok(())
+}
+
+/// The deletion in the log that contains an id. If there are several, it is the one that begins first.
+pub(crate) fn find(
+    connection: &Connection,
+    channel: &str,
+    id: EntryId,
+) -> Result<Option<Deletion>, Trouble> {
+    let mut select = connection.prepare_cached(FIND)?;
+    let values = params![channel, id.server as i64, id.number as i64];
+    let mut rows = select.query(values)?;
+    while let Some(row) = rows.next()? {
+        if let Some(deletion) = parse(checksum::values(row)?) {
+            return Ok(Some(deletion));
+        }
+    }
+    Ok(None)
 }
 
 /// The highest number up to `number` that is in none of the deleted ranges. A loss that is guessed from skipped numbers
@@ -165,4 +198,67 @@ pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble>
     losses
         .map(|loss| loss?.ok_or_else(|| Trouble::altered("lost")))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use mles_sansio::history::IdRange;
+    use rusqlite::StatementStatus;
+
+    use super::*;
+
+    const SERVER: u64 = 7;
+
+    fn log_of(ranges: impl IntoIterator<Item = (u64, u64)>) -> Connection {
+        let connection = Connection::open_in_memory().unwrap();
+        add_tables(&connection).unwrap();
+        let deletion =
+            |(low, high)| Deletion::new("room".into(), IdRange::new(SERVER, low, high), 1);
+        record(
+            &connection,
+            &Vec::from_iter(ranges.into_iter().map(deletion)),
+        )
+        .unwrap();
+        connection
+    }
+
+    /// The first number of the range that is found.
+    fn low_of(connection: &Connection, number: u64) -> Option<u64> {
+        let server = SERVER;
+        let found = find(connection, "room", EntryId { server, number });
+        found.unwrap().map(|deletion| deletion.range.low)
+    }
+
+    #[test]
+    fn the_first_of_overlapping_ranges_is_found() {
+        let ranges = [
+            (1, 1),
+            (3, 12),
+            (12, 22),
+            (20, 119),
+            (50, 50),
+            (121, 221),
+            (500, 1 << 52),
+        ];
+        let connection = log_of(ranges);
+
+        for number in (1..600).chain([1 << 52, (1 << 52) + 1]) {
+            let first = ranges
+                .iter()
+                .find(|(low, high)| (*low..=*high).contains(&number));
+            assert_eq!(low_of(&connection, number), first.map(|(low, _)| *low));
+        }
+    }
+
+    #[test]
+    fn a_search_does_not_scan_the_log() {
+        let steps = |count: u64| {
+            let scattered = (0..count).map(|index| (1_000_000 + 2 * index, 1_000_000 + 2 * index));
+            let connection = log_of(scattered.chain([(1, 900_000)]));
+            assert_eq!(low_of(&connection, 1_000_000 + 2 * count - 3), None);
+            let select = connection.prepare_cached(FIND).unwrap();
+            select.get_status(StatementStatus::VmStep)
+        };
+        assert_eq!(steps(5000), steps(50));
+    }
 }

@@ -11,6 +11,9 @@ CREATE TABLE IF NOT EXISTS deletion (
     UNIQUE (channel, server, low, high)
 );
 
+-- Ranges can overlap. Among ranges of similar length, those that contain an id begin close to it.
+CREATE INDEX IF NOT EXISTS deletion_by_length ON deletion (channel, server, length(high - low), low);
+
 -- The newest message of each channel and origin that the table `entry` lacks.
 CREATE TABLE IF NOT EXISTS lost (
     channel TEXT NOT NULL,

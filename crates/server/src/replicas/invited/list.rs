@@ -99,7 +99,7 @@ pub fn with(file: &NamedFile, content: &[u8], invitation: &Invitation) -> Result
 /// Turns the replica's line into a comment. It works even if other lines have errors.
 pub fn without(content: &[u8], name: &str) -> Vec<u8> {
     let without = text_file::map_lines(&text_file::decode(content), |line| {
-        (parse_line(line)?.name == name).then(|| format!("{REMOVED}{line}"))
+        (parse_line(line)?.name == name).then(|| format!("{REMOVED}{}", line.trim()))
     });
     without.into_bytes()
 }
@@ -116,6 +116,16 @@ mod tests {
         assert_eq!(without(listed.as_bytes(), "spare"), removed.as_bytes());
         let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
         assert_eq!(without(&utf16(&listed), "spare"), removed.as_bytes());
+    }
+
+    #[test]
+    fn a_removal_keeps_the_list_valid_if_the_line_begins_with_a_carriage_return() {
+        let file = NamedFile::new("replicas", "replicas");
+        let listed = format!("\rspare {}\n", "a".repeat(64));
+        assert_eq!(parse(&file, listed.as_bytes()).unwrap().len(), 1);
+
+        let rest = parse(&file, &without(listed.as_bytes(), "spare"));
+        assert!(rest.unwrap().is_empty());
     }
 
     #[test]

@@ -7,6 +7,7 @@
 //! The state here is global, because it belongs to the process.
 
 use std::ffi::OsString;
+use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
 use std::net::SocketAddr;
@@ -311,8 +312,9 @@ fn write_letter(
 ) -> io::Result<OwnedFd> {
     let (ours, theirs) = UnixStream::pair()?;
     write_message(&ours, &serde_json::to_vec(letter)?, descriptors)?;
-    // If this fails, the new program reports that the blocks have ended.
-    let _ = blocks::write(blocks).and_then(|file| {
+    // With an empty file, the new program reports that the blocks have ended.
+    let file = blocks::write(blocks).or_else(|_| File::open("/dev/null"));
+    let _ = file.and_then(|file| {
         let files = Vec::from_iter(lock_file.into_iter().chain([file.as_fd()]));
         write_message(&ours, b"\n", &files)
     });

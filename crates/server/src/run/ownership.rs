@@ -29,9 +29,9 @@ pub(super) struct Ownership {
 
 impl Ownership {
     /// After a restart, the server still owns its history file, even if another server waits for it.
-    pub(super) fn inherit() -> Self {
+    pub(super) fn inherit(settings: &Settings) -> Self {
         Self {
-            owner: Owner::inherit(handover::take_lock()),
+            owner: Owner::inherit(handover::take_lock(), settings.history.file.as_deref()),
             ..Self::default()
         }
     }
@@ -39,9 +39,6 @@ impl Ownership {
     /// Returns the time until the next attempt, or `None` if the server can start.
     pub(super) fn try_take(&mut self, settings: &Settings, health: &Health) -> Option<Duration> {
         let history_file = settings.history.file.as_deref();
-        if history_file.is_none() {
-            self.owner = Owner::default();
-        }
         let status = history_file
             .filter(|_| cfg!(feature = "history"))
             .and_then(|path| self.awaited_history(path))

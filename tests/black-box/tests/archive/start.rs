@@ -17,6 +17,7 @@ suite! {
 }
 
 black_box::shared! {
+    a_restart_with_another_file_releases_the_former_one,
     a_file_that_appears_later_is_read_after_a_restart,
     a_directory_that_returns_belongs_to_the_server_again,
     the_archive_is_readable_after_a_start_on_a_full_disk,
@@ -112,6 +113,26 @@ fn a_request_is_refused_after_a_long_wait(binary: &Binary) {
     let response = read_response(send(&new, &session_request(&[])));
     assert_eq!(response.status, 503);
     assert!(response.field("Retry-After").is_some());
+}
+
+fn a_restart_with_another_file_releases_the_former_one(binary: &Binary) {
+    let folder = TempDir::new();
+    let setting = |name: &str| format!("history-file = {:?}\n", folder.path().join(name));
+    let start = |config: &str, file: &str| {
+        let config = folder.file(config, setting(file));
+        Server::start(binary, &format!("--config {config}"))
+    };
+    let one = start("one.toml", "x.db");
+    let other = start("other.toml", "y.db");
+
+    folder.replace("one.toml", setting("y.db"));
+    one.signal(Signal::USR2);
+    one.wait_for_warning(&["another server uses", "y.db"]);
+    folder.replace("other.toml", setting("x.db"));
+    other.signal(Signal::USR2);
+
+    one.log().wait_for("restarted, from version");
+    other.log().wait_for("restarted, from version");
 }
 
 /// As when a disk is mounted after the start.

@@ -19,23 +19,20 @@ use super::location::{identity, lock_of};
 pub(crate) struct Owner(Arc<Mutex<Option<Claim>>>);
 
 impl Owner {
-    /// Continues the hold of the previous program in this process.
-    pub(crate) fn inherit(lock_file: Option<OwnedFd>) -> Self {
+    /// Continues the hold of the previous program in this process, unless that had another history file.
+    pub(crate) fn inherit(lock_file: Option<OwnedFd>, history_file: Option<&Path>) -> Self {
         let claim = lock_file.and_then(|file| Claim::take(file.into()).ok());
+        let claim = claim.filter(|claim| history_file.is_some_and(|path| claim.is_of(path)));
         Self(Arc::new(Mutex::new(claim)))
     }
 
-    /// Locks the lock file that is in place now, and releases any other one. Fails with
+    /// Locks the lock file that is in place now, and then releases any other one. Fails with
     /// [`io::ErrorKind::WouldBlock`] if another server owns the history file.
     pub(crate) fn claim(&self, history_file: &Path) -> io::Result<Claim> {
-        let path = lock_of(history_file);
-        let is_in_place =
-            |claim: &Claim| identity(claim.file.metadata()) == identity(path.metadata());
-
         let mut held = thread::lock(&self.0);
-        let claim = match held.clone().filter(is_in_place) {
+        let claim = match held.clone().filter(|claim| claim.is_of(history_file)) {
             Some(claim) => claim,
-            None => Claim::take(open_or_create(&path)?)?,
+            None => Claim::take(open_or_create(&lock_of(history_file))?)?,
         };
         Ok(held.insert(claim).clone())
     }
@@ -66,6 +63,10 @@ impl Claim {
             file: Arc::new(file),
             unsupported,
         })
+    }
+
+    fn is_of(&self, history_file: &Path) -> bool {
+        identity(self.file.metadata()) == identity(lock_of(history_file).metadata())
     }
 }
 

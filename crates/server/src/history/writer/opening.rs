@@ -60,8 +60,8 @@ impl Writer {
             self.care.standby = None;
             self.care.read_only = None;
             let opened = self.open_again();
-            if opened.is_err() {
-                self.keep_readable();
+            if let Err(trouble) = &opened {
+                self.keep_readable(trouble);
             }
             self.database = Some(opened?);
         }
@@ -90,8 +90,10 @@ impl Writer {
     }
 
     /// Lets clients read the archive of a file that the writer can't open, as on a full or read-only disk.
-    pub(super) fn keep_readable(&mut self) {
-        if self.knows_file()
+    pub(super) fn keep_readable(&mut self, trouble: &Trouble) {
+        let is_ours = !matches!(trouble, Trouble::Foreign(_) | Trouble::InUse);
+        if is_ours
+            && self.knows_file()
             && let Ok(file) = File::open(&self.path)
         {
             // The archive may lack rows of the window's table, until it is opened.

@@ -62,7 +62,7 @@ impl Writer {
             }
             Err(trouble) => {
                 if writer.database.is_none() {
-                    writer.keep_readable();
+                    writer.keep_readable(&trouble);
                 }
                 writer.fail(trouble);
             }

@@ -6,6 +6,8 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use rustix::io::Errno;
+
 use crate::io::{text, units};
 
 /// A file that the configuration names.
@@ -97,12 +99,24 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
             open.sync_all()
         })
         .and_then(|()| fs::rename(&temporary, path))
-        .and_then(|()| File::open(directory)?.sync_all());
+        .and_then(|()| sync_folder(directory));
     if written.is_err() {
         // The first error is reported.
         drop(fs::remove_file(&temporary));
     }
     written
+}
+
+/// Makes the new, renamed and removed files of a folder survive a power cut.
+///
+/// # Errors
+/// Those of the operating system.
+pub fn sync_folder(path: &Path) -> io::Result<()> {
+    match rustix::fs::fsync(File::open(path)?) {
+        // Some network disks can't sync a folder.
+        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// The path with text appended to its last component.

@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use mles_common::io::file::sync_folder;
 use mles_common::io::random;
 use rustix::fs::{FlockOperation, flock};
 
@@ -18,7 +19,7 @@ use crate::history::base::health::FREE_MIN;
 use crate::history::base::location::{folder_of, loss_marks, target};
 use crate::history::base::progress::{OnProgress, Progress};
 use crate::history::contents::check::Checked;
-use crate::history::contents::snapshot::{Snapshot, sync_folder};
+use crate::history::contents::snapshot::Snapshot;
 use crate::replicas::backup_record::{Made, Record};
 use crate::replicas::bundle::{Bundle, at};
 use crate::replicas::invited::copy;

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use mles_common::io::clock::Clock;
+use mles_common::io::file::sync_folder;
 use mles_common::io::thread::{SERVICE, spawn};
 
 /// The machine. The default methods are those of a real one.
@@ -36,9 +37,14 @@ pub trait Platform: fmt::Debug + Send + Sync {
         spawn("disk", SERVICE, job).map(Some)
     }
 
-    /// Makes the write-ahead log survive a power cut.
-    fn sync_log(&self, log: &Path) -> io::Result<()> {
-        File::open(log)?.sync_data()
+    /// Makes the content of a file survive a power cut. The file was opened at `_path`.
+    fn sync(&self, file: &File, _path: &Path) -> io::Result<()> {
+        file.sync_data()
+    }
+
+    /// The same for the names in a folder.
+    fn sync_folder(&self, folder: &Path) -> io::Result<()> {
+        sync_folder(folder)
     }
 
     /// Bytes that this user may still write to the disk of `path`.

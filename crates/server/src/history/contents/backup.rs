@@ -6,11 +6,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
-use mles_common::io::file::with_suffix;
+use mles_common::io::file::{sync_folder, with_suffix};
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-use super::snapshot::{Snapshot, sync_folder};
+use super::snapshot::Snapshot;
 use super::source::{open, with_path};
 use crate::base::disk::{Disk, RESERVE};
 use crate::base::user::User;

@@ -4,9 +4,10 @@
 //! moves to an origin that is derived from its own. A repeated restore keeps the ids that the server still has.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 
+use mles_common::io::file::sync_folder;
 use mles_sansio::history::{Deletion, HoleKind};
 use mles_sansio::{EntryId, Name, NodeId};
 use ring::digest::{SHA256, digest};
@@ -60,7 +61,7 @@ pub fn apply(path: &Path, deletions: &[Deletion], mut used: UsedIds) -> Result<u
         )?;
     }
     if revival.folder.exists() {
-        File::open(&revival.folder)?.sync_all()?;
+        sync_folder(&revival.folder)?;
     }
     transaction.commit()?;
     Ok(revival.count)

@@ -7,7 +7,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use mles_common::io::file::with_suffix;
+use mles_common::io::file::{sync_folder, with_suffix};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 use rusqlite::Connection;
 use rustix::io::Errno;
@@ -379,14 +379,6 @@ pub(crate) fn sync_and_uncache(file: &File) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
     Ok(())
-}
-
-pub fn sync_folder(path: &Path) -> io::Result<()> {
-    match rustix::fs::fsync(File::open(path)?) {
-        // Some network disks can't sync a folder.
-        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
-        Err(error) => Err(error.into()),
-    }
 }
 
 #[cfg(test)]

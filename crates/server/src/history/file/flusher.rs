@@ -124,7 +124,7 @@ impl OpenLog {
 
     fn sync(&self, connection: &Connection, machine: &Machine) -> Result<(), Trouble> {
         let committed = self.committed(connection);
-        machine.sync_log(&self.path)?;
+        machine.sync(&File::open(&self.path)?, &self.path)?;
         if let Some(synced) = committed {
             self.record(synced);
         }

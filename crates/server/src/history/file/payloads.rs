@@ -82,8 +82,8 @@ impl Files {
             .mode(0o700)
             .create(pending)?;
         // A power cut must not remove the new folders together with confirmed files.
-        File::open(&self.folder)?.sync_all()?;
-        File::open(self.folder.join(".."))?.sync_all()
+        self.machine.sync_folder(&self.folder)?;
+        self.machine.sync_folder(&self.folder.join(".."))
     }
 
     pub(crate) fn has_space(&self) -> io::Result<bool> {
@@ -113,7 +113,7 @@ impl Files {
         let options = options.write(true).create(true).truncate(true).mode(0o600);
         let mut file = options.open(self.pending(id))?;
         file.write_all(payload)?;
-        file.sync_all()?;
+        self.machine.sync(&file, &self.pending(id))?;
         Ok(true)
     }
 
@@ -127,7 +127,7 @@ impl Files {
     /// Call it before the commit, so that no row outlives its new file in a power cut.
     pub(crate) fn sync(&self) -> io::Result<()> {
         match self.is_unsettled {
-            true => File::open(self.folder.join(PENDING))?.sync_all(),
+            true => self.machine.sync_folder(&self.folder.join(PENDING)),
             false => Ok(()),
         }
     }
@@ -144,7 +144,9 @@ impl Files {
         let pending: Vec<_> = pending.into_iter().flatten().collect::<Result<_, _>>()?;
         // The rows must survive a power cut before their files move.
         if !pending.is_empty() {
-            unless_missing(self.machine.sync_log(&self.log))?;
+            unless_missing(
+                File::open(&self.log).and_then(|log| self.machine.sync(&log, &self.log)),
+            )?;
         }
         for file in pending {
             let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse)

@@ -80,10 +80,10 @@ class Relay:
 
 
 @contextmanager
-def running(program: str, file: Path, *options: str) -> Iterator[Server]:
+def running(program: str, file: Path, *options: str, keep: str = "forever") -> Iterator[Server]:
     with socket.create_server(("127.0.0.1", 0)) as probe:
         metrics_port = probe.getsockname()[1]
-    command = [program, "--port", "0", "--history-file", str(file), "--keep", "forever", *options]
+    command = [program, "--port", "0", "--history-file", str(file), "--keep", keep, *options]
     command += ["--metrics", f"127.0.0.1:{metrics_port}"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:

@@ -26,6 +26,7 @@ states! {
     FeedReadsArchive,
     FileIsMigrated,
     FileIsSalvaged,
+    FullServerDeletes,
     LogIsDamaged,
     LossIsReported,
     MemberResumesFromFile,

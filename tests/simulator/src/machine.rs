@@ -1,7 +1,6 @@
 //! A machine with a clock and a disk. Its files are real, so SQLite and the payload files fail as they do in the field.
 
 use std::fs;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
@@ -10,6 +9,9 @@ use std::time::{Duration, Instant};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::plan::{EPOCH, MILLISECOND, Time};
+use cache::{Cache, Log};
+
+mod cache;
 
 /// The true time of a run.
 #[derive(Clone, Debug)]
@@ -61,15 +63,23 @@ pub(crate) struct State {
     /// A full disk takes no write beyond this offset.
     pub(crate) file_limit: u64,
     pub(crate) low_space: Time,
+    /// Writes succeed, but only the reserve for deletions is free.
+    pub(crate) no_room: Time,
+    pub(crate) failing_syncs: Time,
     pub(crate) slow_disk: Time,
     pub(crate) stalled_disk: Time,
     pub(crate) partition: Time,
     pub(crate) slow_lines: Time,
-    synced: Log,
-    /// Whether a checkpoint may have failed halfway. SQLite has synced the log before it.
-    has_partial_write: bool,
+    cache: Cache,
     /// The number of calls of [`Machine::with_disk`] in which the disk has refused a write.
     refusals: u64,
+}
+
+impl State {
+    /// The end of all faults that keep a server from storing.
+    pub(crate) fn unwritable(&self) -> Time {
+        self.full_disk.max(self.no_room).max(self.failing_syncs)
+    }
 }
 
 /// What a disk had accepted and refused at one moment.
@@ -79,34 +89,6 @@ pub(crate) struct DiskSnapshot {
     refusals: u64,
 }
 
-/// The valid part of a write-ahead log.
-#[derive(Debug, Default, PartialEq)]
-struct Log {
-    salt: Vec<u8>,
-    length: usize,
-    frame: usize,
-}
-
-impl Log {
-    /// The format is described at <https://sqlite.org/fileformat.html#the_write_ahead_log>.
-    fn read(path: &Path) -> Self {
-        let bytes = fs::read(path).unwrap_or_default();
-        let Some((header, frames)) = bytes.split_at_checked(32) else {
-            return Self::default();
-        };
-        let frame = 24 + usize::from(u16::from_be_bytes([header[10], header[11]]));
-        let salt = header[16..24].to_vec();
-        let valid = frames
-            .chunks_exact(frame)
-            .take_while(|frame| frame[8..16] == salt);
-        Self {
-            length: 32 + frame * valid.count(),
-            salt,
-            frame,
-        }
-    }
-}
-
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -114,6 +96,14 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Machine {
     pub(crate) fn file(&self) -> PathBuf {
         self.folder.join("history.db")
+    }
+
+    pub(crate) fn log(&self) -> PathBuf {
+        self.folder.join("history.db-wal")
+    }
+
+    pub(crate) fn payloads(&self) -> PathBuf {
+        self.folder.join("history.db-files")
     }
 
     pub(crate) fn has(&self, fault: impl Fn(&State) -> Time) -> bool {
@@ -144,7 +134,7 @@ impl Machine {
     pub(crate) fn with_disk<T>(&self, work: impl FnOnce() -> T) -> T {
         let mut state = lock(&self.state);
         let limit = (self.clock.now() < state.full_disk).then_some(state.file_limit);
-        state.has_partial_write |= limit > Some(0);
+        state.cache.has_partial_write |= limit > Some(0);
         drop(state);
 
         let _limit = limit.map(FileLimit::set);
@@ -156,7 +146,7 @@ impl Machine {
 
     pub(crate) fn snapshot(&self) -> DiskSnapshot {
         DiskSnapshot {
-            log: Log::read(&self.folder.join("history.db-wal")),
+            log: Log::read(&self.log()),
             refusals: lock(&self.state).refusals,
         }
     }
@@ -168,44 +158,11 @@ impl Machine {
         current.refusals == earlier.refusals && current.log != earlier.log
     }
 
-    pub(crate) fn note_sync(&self, log: &Path) {
-        let mut state = lock(&self.state);
-        (state.synced, state.has_partial_write) = (Log::read(log), false);
-    }
-
-    /// The bytes of the log that are in use.
-    pub(crate) fn log_length(&self) -> usize {
-        Log::read(&self.folder.join("history.db-wal")).length
-    }
-
-    /// Keeps this many thirds of what was not synced. A disk that writes out of order loses only the frame at that place.
-    /// Returns whether anything is lost.
-    pub(crate) fn cut_power(&self, thirds: usize, is_out_of_order: bool) -> bool {
-        let (path, state) = (self.folder.join("history.db-wal"), lock(&self.state));
-        let log = Log::read(&path);
-        let synced = if log.salt == state.synced.salt {
-            state.synced.length
-        } else {
-            0
-        };
-        let loses = log.length > synced && !state.has_partial_write;
-        if loses {
-            let file = fs::File::options()
-                .write(true)
-                .open(&path)
-                .expect("the log exists");
-            let kept = synced + (log.length - synced) * thirds / 3;
-            let cut = match kept.checked_sub(32).filter(|_| is_out_of_order) {
-                Some(frames) => {
-                    file.write_all_at(&vec![0; log.frame], (kept - frames % log.frame) as u64)
-                }
-                None => file.set_len(kept as u64),
-            };
-            cut.expect("the log is writable");
-        }
-        drop(state);
-        self.note_sync(&path);
-        loses
+    /// Removes all files.
+    pub(crate) fn wipe(&self) {
+        empty(&self.folder);
+        lock(&self.state).cache = Cache::default();
+        self.sync_all_folders();
     }
 }
 

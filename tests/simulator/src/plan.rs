@@ -8,6 +8,7 @@ use crate::port::PortSetup;
 pub(crate) use stage::{Edit, Stage};
 
 mod damage;
+mod disks;
 mod generate;
 pub(crate) mod mesh;
 mod port;
@@ -241,6 +242,8 @@ actions! {
     DamagePayload: Server "has a payload file altered or made unreadable",
     DamageLog: Server "has a sector of its write-ahead log overwritten, if it is down",
     Downgrade: Server "restarts with a file of version 0.3.0",
+    FailedSync: Server "has a disk whose syncs fail for TIME",
+    NoRoom: Server "has only the reserve of its disk left for TIME",
     ;
     AddServer: Server "starts",
     AddPeer: Server "gets server OTHER as a peer",

@@ -1,5 +1,6 @@
 //! Stands in for the threads of one server process. When one of them waits, the others run.
 
+use std::fs::File;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -122,13 +123,18 @@ impl Platform for Threads {
         Ok(None)
     }
 
-    fn sync_log(&self, log: &Path) -> io::Result<()> {
-        self.machine.note_sync(log);
-        Ok(())
+    fn sync(&self, _: &File, path: &Path) -> io::Result<()> {
+        self.machine.sync(path)
+    }
+
+    fn sync_folder(&self, folder: &Path) -> io::Result<()> {
+        self.machine.sync_folder(folder)
     }
 
     fn free_space(&self, _: &Path) -> io::Result<u64> {
-        Ok(if self.machine.has(|state| state.low_space) {
+        Ok(if self.machine.has(|state| state.no_room) {
+            20_000
+        } else if self.machine.has(|state| state.low_space) {
             100 << 20
         } else {
             100 << 30

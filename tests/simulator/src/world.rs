@@ -24,6 +24,7 @@ mod actors;
 mod archives;
 mod audit;
 mod damage;
+mod disks;
 mod members;
 mod mesh;
 mod migration;

@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use mles_common::io::file::with_suffix;
+use mles_common::io::file::{sync_folder, with_suffix};
 use rustix::fs::{
     CWD, FlockOperation, RenameFlags, XattrFlags, fgetxattr, flock, fsetxattr, renameat_with,
 };
@@ -99,7 +99,13 @@ impl LockedFile {
                 .map_err(|error| explain(&self.path, &error))?;
             self.content = content.to_vec();
         }
-        Ok(())
+        match sync_folder(&self.path.with_file_name(".")) {
+            Err(error) if error.kind() != ErrorKind::PermissionDenied => Err(format!(
+                "changed '{}', but a power cut may undo that: {error}; check the disk",
+                self.path.display()
+            )),
+            Ok(()) | Err(_) => Ok(()),
+        }
     }
 
     fn store(&self, content: &[u8]) -> io::Result<()> {
@@ -151,9 +157,7 @@ impl LockedFile {
 
     fn exchange(&self, other: &Path) -> io::Result<()> {
         renameat_with(CWD, &self.path, CWD, other, RenameFlags::EXCHANGE)?;
-        // The names are exchanged even if the directory can't be synchronized.
-        let _ =
-            File::open(self.path.with_file_name(".")).and_then(|directory| directory.sync_all());
+        let _ = sync_folder(&self.path.with_file_name(".")); // The change ends with another sync.
         Ok(())
     }
 }
@@ -208,7 +212,9 @@ fn overwrite(file: &File, length: usize, content: &[u8]) -> io::Result<()> {
     padded.resize(content.len().max(length), b' ');
     // A full disk shows here, before anything is overwritten.
     let reserved = file.write_all_at(&vec![b' '; padded.len() - length], length as u64);
-    if let Err(error) = reserved.and_then(|()| file.sync_all()) {
+    if padded.len() > length
+        && let Err(error) = reserved.and_then(|()| file.sync_all())
+    {
         let _ = file.set_len(length as u64); // The first error is reported.
         return Err(error);
     }

@@ -12,7 +12,7 @@
 //! | `archive` | the older messages of kept channels |
 //! | `findings`, `payload_file`, `payloads` | reports of damage, and payloads that are stored apart |
 //! | `tables` | the rows of the window, deletions, dates, stamps and watches |
-//! | `flusher`, `connection`, `wal`, `lock` | sync, open and lock the file |
+//! | `flusher`, `open_log`, `connection`, `wal`, `lock` | sync, open and lock the file |
 //! | `checksum`, `sql`, `trouble` | helpers for statements, and the error type |
 
 pub(crate) mod archive;
@@ -23,6 +23,7 @@ pub(crate) mod database;
 pub(crate) mod findings;
 mod flusher;
 pub mod lock;
+mod open_log;
 pub(crate) mod payload_file;
 pub(crate) mod payloads;
 pub(crate) mod pool;

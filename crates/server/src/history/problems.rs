@@ -5,9 +5,6 @@ use crate::history::base::health::{FREE_MIN, Figures, Report, WriteError};
 use crate::history::base::location::folder_of;
 use crate::history::queue::Queue;
 
-/// With less free space, a failed write is blamed on the full disk. In bytes.
-const FULL_DISK: u64 = 16 << 20;
-
 impl Report {
     /// Without a `queue`, the server does not use the file.
     pub(crate) fn problems(&self, queue: Option<&Queue>) -> Vec<(Code, String)> {
@@ -60,9 +57,9 @@ impl Report {
             Some(WriteError::Foreign(why)) => format!("The file is unusable, because {why}. Set another --history-file."),
             _ if self.health.damage.is_some() => "The damage has to be repaired first.".to_owned(),
             Some(WriteError::Replaced) => "Wait until the server has opened the salvaged file.".to_owned(),
-            Some(WriteError::Failed(_)) if self.free_bytes.is_some_and(|free| free < FULL_DISK) => "The disk is full. Free some space.".to_owned(),
+            Some(WriteError::Full) => "The disk is full. Free some space, or delete messages with 'mles erase'.".to_owned(),
             Some(WriteError::Failed(why)) if why.contains("locked") => "Another program has locked the file. Close that program.".to_owned(),
-            Some(WriteError::Failed(why)) => format!("The error is: {why}. Check that the disk is mounted, and that the server may write to it."),
+            Some(WriteError::Failed(why)) => format!("The error is: {why}."),
             None => "The disk has not completed a write for 10 s. Look for disk errors in the system's log.".to_owned(),
         };
         format!(

@@ -71,6 +71,8 @@ struct State {
     has_changed: bool,
     /// Whether the writer has taken messages since its last commit.
     is_writer_behind: bool,
+    /// Present while a failed writer still deletes: the messages that it has taken from the backlog.
+    refused_turn: Option<Vec<Stored>>,
     is_closed: bool,
 }
 
@@ -177,7 +179,7 @@ impl Queue {
 
     /// Makes the writer commit at once. The receiver gets a signal when all changes so far are on the disk.
     pub(crate) fn save(&self) -> Receiver<()> {
-        self.wait_as(Waiter::Publisher, None)
+        self.wait_as(Waiter::Changes, None)
     }
 
     fn wait_as(&self, kind: fn(SyncSender<()>) -> Waiter, channel: Option<&str>) -> Receiver<()> {
@@ -358,7 +360,24 @@ impl Queue {
         let mut state = lock(&self.state);
         let now = self.machine.now();
         state.backlog.set_writer(now, writer);
+        state.refused_turn = None;
         self.announce_level(now, &mut state);
+    }
+
+    /// The failed writer has no room for these messages, but still deletes.
+    pub(crate) fn accept_deletions(&self, turn: Vec<Stored>) {
+        lock(&self.state).refused_turn = Some(turn);
+    }
+
+    /// While the writer only deletes: all messages that wait for the archive.
+    pub(crate) fn refused(&self) -> Option<Vec<Stored>> {
+        let state = lock(&self.state);
+        let messages = state
+            .refused_turn
+            .as_ref()?
+            .iter()
+            .chain(state.backlog.messages());
+        Some(messages.cloned().collect())
     }
 
     /// The file has later dates that await their correction, unless this is `None`.
@@ -440,7 +459,8 @@ impl State {
         // A writer that hangs takes none. Those that are dropped learn it at once.
         let has_room =
             self.waiting.waiters.len() < WAITERS_MAX || matches!(waiter, Some(Waiter::Session(_)));
-        if has_room && !self.backlog.has_failed(now) {
+        let is_accepted = self.refused_turn.is_some() && matches!(waiter, Some(Waiter::Changes(_)));
+        if has_room && (is_accepted || !self.backlog.has_failed(now)) {
             self.waiting.waiters.extend(waiter);
         }
     }
@@ -474,6 +494,9 @@ impl State {
             self.cost -= new.map(|it| it.record.cost()).sum::<u64>();
             self.backlog
                 .retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
+            if let Some(turn) = &mut self.refused_turn {
+                turn.retain(|stored| !stored.is_deleted_by(deletion));
+            }
         }
         // An alarm that a crash has lost would be raised again.
         self.is_urgent |= changes

@@ -29,6 +29,7 @@ use policy::{Operation, Policy};
 mod care;
 mod complete;
 mod deferral;
+mod full_disk;
 mod log;
 mod marks;
 mod opening;
@@ -69,6 +70,8 @@ pub struct Writer {
     first_stamps: Option<String>,
     /// Whether the file may have lost something in this run. The node may have ended before it learned of that.
     has_failed: bool,
+    /// Whether the writer has failed for lack of room, and can still delete.
+    only_deletes: bool,
 }
 
 /// What the writer has taken from the queue since its last commit.
@@ -108,14 +111,19 @@ impl Writer {
     }
 
     fn operate(&mut self, now: Instant) -> Next {
-        let next_upkeep = self
-            .database
-            .as_ref()
-            .and_then(|database| database.next_upkeep(now))
+        let database = self.database.as_ref();
+        let next_removal = database.and_then(|database| database.next_upkeep(now));
+        let next_upkeep = match self.policy.is_complete() {
+            true => [
+                next_removal,
+                self.deferral.deadline,
+                self.displaced.due_at(),
+            ]
             .into_iter()
-            .chain(self.deferral.deadline)
-            .chain(self.displaced.due_at())
-            .min();
+            .flatten()
+            .min(),
+            false => next_removal.filter(|_| self.only_deletes),
+        };
         let result = match self.policy.next(now, next_upkeep, || self.queue.is_saved()) {
             Operation::Take { not_before, until } => return self.take(now, not_before, until),
             Operation::Commit => self.write(now, next_upkeep.is_some_and(|at| at <= now)),
@@ -306,6 +314,13 @@ impl Writer {
         if !self.policy.is_complete() {
             self.update_marks();
         }
+        if self.only_deletes
+            && self.policy.is_idle()
+            && let Err(trouble) = self.delete_only()
+        {
+            self.fail(trouble);
+            self.only_deletes = false;
+        }
         self.pending.waiters.clear();
         if !self.pending.vacuums.is_empty() {
             let result = self.vacuum();
@@ -334,7 +349,9 @@ impl Writer {
             for waiter in waiters {
                 match waiter {
                     // It may have given up.
-                    Waiter::Thread(signal) | Waiter::Publisher(signal) => _ = signal.try_send(()),
+                    Waiter::Thread(signal)
+                    | Waiter::Publisher(signal)
+                    | Waiter::Changes(signal) => _ = signal.try_send(()),
                     Waiter::Session(mut report) => {
                         report.last_stored = database.last_stored(&report.commit)
                     }
@@ -348,11 +365,20 @@ impl Writer {
     fn vacuum(&mut self) -> Result<(), String> {
         // A kill during the rewrite loses the messages that wait.
         self.marks.set();
-        let database = self.database.as_mut().filter(|_| self.policy.is_complete());
+        let is_complete = self.policy.is_complete();
+        let database = self
+            .database
+            .as_mut()
+            .filter(|_| is_complete || self.only_deletes && self.policy.is_idle());
         let database = database.ok_or("the server can't write to the history file")?;
-        self.queue.set_writer(WriterState::Vacuuming);
+        if is_complete {
+            self.queue.set_writer(WriterState::Vacuuming);
+        }
         let result = database.vacuum();
-        self.queue.set_writer(WriterState::Working);
+        match is_complete {
+            true => self.queue.set_writer(WriterState::Working),
+            false => self.policy.found_incomplete(self.queue.machine.now()),
+        }
         result.map_err(|trouble| trouble.to_string())
     }
 
@@ -364,6 +390,7 @@ impl Writer {
         self.discard(&new);
         self.comparison = Comparison::default();
         self.pending.copies.clear();
+        self.only_deletes = false;
         self.queue.set_writer(WriterState::Failed);
         if let Some(database) = &mut self.database {
             database.roll_back();
@@ -373,10 +400,18 @@ impl Writer {
             let _ = self.stand_by(); // The salvage tries again, and reports the error.
             return;
         }
-        self.counters.health().write_error = Some(match matches!(trouble, Trouble::InUse) {
-            true => WriteError::InUse,
-            false => WriteError::Failed(trouble.to_string()),
-        });
+        let error = match &trouble {
+            Trouble::InUse => WriteError::InUse,
+            Trouble::Full => {
+                self.begin_deleting_only();
+                WriteError::Full
+            }
+            Trouble::Damaged(why)
+            | Trouble::Foreign(why)
+            | Trouble::Unsynced(why)
+            | Trouble::Passing(why) => WriteError::Failed(why.clone()),
+        };
+        self.counters.health().write_error = Some(error);
         let path = self.path.display();
         if !is_first {
             tracing::debug!("--history-file: '{path}': {trouble}");

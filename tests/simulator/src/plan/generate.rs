@@ -88,6 +88,7 @@ impl Plan {
             setup,
         }
         .with_damage()
+        .with_failing_disk()
         .with_mesh()
         .with_small_replica()
     }

@@ -72,6 +72,14 @@ impl World<'_> {
                 (state.full_disk, state.file_limit) = (until, [0, 0, 40_000, 120_000][choice % 4])
             }),
             Action::LowSpace => self.change(target, |state| state.low_space = until),
+            Action::FailedSync => {
+                self.note_unwritable_disk(step);
+                self.change(target, |state| state.failing_syncs = until);
+            }
+            Action::NoRoom => {
+                self.note_unwritable_disk(step);
+                self.change(target, |state| state.no_room = until);
+            }
             Action::SlowDisk => self.change(target, |state| state.slow_disk = until),
             Action::StalledDisk => self.change(target, |state| state.stalled_disk = until),
             Action::ClockAhead | Action::ClockBehind => {
@@ -98,7 +106,7 @@ impl World<'_> {
             Action::Restore => self.restore(target),
             Action::Wipe => {
                 self.restart(target, self.now());
-                empty(&self.servers[target].machine.folder);
+                self.servers[target].machine.wipe();
                 self.ledger.forget(target, 0, Amnesia::Disk);
             }
             Action::Damage => self.damage(step),
@@ -153,7 +161,12 @@ impl World<'_> {
             self.servers[server].machine.has(|state| state.full_disk),
         );
         let machine = &self.servers[server].machine;
-        if machine.has(|state| state.full_disk.max(state.slow_disk).max(state.stalled_disk)) {
+        if machine.has(|state| {
+            state
+                .unwritable()
+                .max(state.slow_disk)
+                .max(state.stalled_disk)
+        }) {
             self.ledger.note_lost_time(server, self.now());
         }
     }
@@ -175,12 +188,9 @@ impl World<'_> {
             amnesia,
         );
         self.ledger.note_lost_time(server, self.now());
-        let is_out_of_order = self.setup.has_all_disk_faults() && step.choice % 2 == 1;
-        let has_lost = is_power_cut
-            && self.servers[server]
-                .machine
-                .cut_power(step.choice % 3, is_out_of_order);
-        self.count(Rare::PowerCutLosesCommits, has_lost);
+        if is_power_cut {
+            self.cut_power(step);
+        }
         self.schedule(self.now() + step.lasts, Event::Start(server));
     }
 
@@ -214,9 +224,11 @@ impl World<'_> {
             return;
         };
         self.restart(server, self.now());
-        let folder = &self.servers[server].machine.folder;
-        empty(folder);
+        let machine = &self.servers[server].machine;
+        let folder = &machine.folder;
+        machine.wipe();
         std::fs::rename(folder.with_extension("backup"), folder).expect("the backup exists");
+        machine.sync_all_folders();
         self.ledger.forget(server, since, Amnesia::Disk);
         self.ledger.note_restore(server, self.now());
         self.count(Rare::BackupIsRestored, true);

@@ -60,7 +60,9 @@ impl World<'_> {
 
     /// Call it when a message is reported as stored, because a peer can supply a missing payload before the audit.
     pub(super) fn check_payload(&self, server: usize, message: usize) {
-        let may_omit = self.servers[server].machine.has(|state| state.low_space);
+        let may_omit = self.servers[server]
+            .machine
+            .has(|state| state.low_space.max(state.no_room));
         if !may_omit || self.setup.limits.archive_bytes.is_some() || self.ledger.has_damage() {
             return;
         }

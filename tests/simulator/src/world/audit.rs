@@ -136,6 +136,7 @@ impl World<'_> {
             ));
         }
         self.judge_status()?;
+        self.judge_payload_files()?;
         let has_copies = |node: &Node| node.repairs().any(|repair| repair.copied > 0);
         let has_copies = self
             .processes

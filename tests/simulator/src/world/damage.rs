@@ -73,10 +73,7 @@ impl World<'_> {
     }
 
     pub(super) fn damage_payload(&mut self, step: &Step) {
-        let folder = self.servers[step.target]
-            .machine
-            .folder
-            .join("history.db-files");
+        let folder = self.servers[step.target].machine.payloads();
         let files = fs::read_dir(folder).into_iter().flatten().flatten();
         let mut files = Vec::from_iter(files.map(|file| file.path()).filter(|path| path.is_file()));
         files.sort();
@@ -98,6 +95,7 @@ impl World<'_> {
             _ => ("unreadable", symlink(path, path)),
         };
         replaced.expect("the folder is writable");
+        self.servers[step.target].machine.sync_all_folders();
         if path.is_symlink() && Rng::with_seed(step.choice as u64).bool() {
             let files = &mut self.servers[step.target].returning_files;
             files.insert(path.clone(), bytes);
@@ -122,12 +120,11 @@ impl World<'_> {
         if rng.bool() {
             rng.fill(&mut bytes);
         }
-        let path = machine.folder.join("history.db-wal");
-        let log = File::options().write(true).open(&path);
+        let log = File::options().write(true).open(machine.log());
         log.and_then(|log| log.write_all_at(&bytes, offset))
             .expect("the log is writable");
         // A damaged header must not make a further power cut take the log for a new, unsynced one.
-        machine.note_sync(&path);
+        machine.note_sync();
         if rng.bool() {
             let _ = check(&machine.file(), &drop); // The sector may have been unused.
         }
@@ -200,7 +197,7 @@ impl World<'_> {
         let is_slow =
             machine.has(|state| state.slow_disk.max(state.stalled_disk).max(state.low_space));
         let is_slow = is_slow || self.ledger.may_overflow_backlog(self.now());
-        if !had_errors && !is_slow && machine.has(|state| state.full_disk) {
+        if !had_errors && !is_slow && machine.has(|state| state.unwritable()) {
             self.expect_error(process, "store a message");
         }
     }

@@ -66,9 +66,11 @@ impl World<'_> {
         // An archive that works can still drop a payload because of its size limit.
         let may_be_evicted = self.ledger.may_fill_archive((server, self.now()))
             && machine.has_written_without_error_since(&before);
+        // As with little free space, the archive leaves out a large payload, and the status only warns.
+        let is_left_out = size > 16 << 10 && machine.has(|state| state.no_room);
         if is_stored {
             self.ledger.promise(message, server, true);
-        } else if receipt.is_kept && !may_be_evicted {
+        } else if receipt.is_kept && !may_be_evicted && !is_left_out {
             self.check_status_of_failed_write(process, had_errors);
         }
     }
@@ -190,6 +192,7 @@ impl World<'_> {
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.erase(CHANNELS[step.channel], name, since)
         }) {
+            self.check_deletion(step.target, is_stored);
             self.ledger.erase(pages, erasure, is_stored, self.now());
         }
     }
@@ -208,6 +211,7 @@ impl World<'_> {
         if let Some(is_stored) = self.request(step.target, |services, _| {
             services.delete(caller(step.channel, Key::Operator), entry)
         }) {
+            self.check_deletion(step.target, is_stored);
             self.ledger
                 .erase(pages, Erasure::One(id), is_stored, self.now());
         }

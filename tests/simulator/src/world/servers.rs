@@ -17,7 +17,7 @@ use super::network::End;
 use super::processes::Process;
 use super::{Detail, World};
 use crate::duties::PEER_KEY;
-use crate::machine::{Clock, Machine, empty, lock};
+use crate::machine::{Clock, Machine, lock};
 use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time, small_replica};
 use crate::threads::{Threads, WriterThread};
 use crate::trace::Tap;
@@ -38,13 +38,13 @@ pub(super) struct Server {
 
 impl Server {
     pub(super) fn new(folder: PathBuf, clock: &Clock, setup: &ServerSetup) -> Self {
-        empty(&folder);
         let machine = Machine {
             clock: clock.clone(),
             folder,
             skew: setup.skew,
             state: Mutex::default(),
         };
+        machine.wipe();
         Self {
             machine: Arc::new(machine),
             process: None,

@@ -35,6 +35,7 @@ pub(crate) struct Health {
 pub(crate) enum WriteError {
     InUse,
     Foreign(String),
+    Full,
     Failed(String),
     /// The file has replaced a damaged one, and is about to get the messages that wait.
     Replaced,

@@ -50,7 +50,10 @@ pub trait Platform: fmt::Debug + Send + Sync {
     /// Bytes that this user may still write to the disk of `path`.
     fn free_space(&self, path: &Path) -> io::Result<u64> {
         let disk = rustix::fs::statvfs(path)?;
-        Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+        Ok(match disk.f_blocks {
+            0 => i64::MAX as u64, // The file system has no size.
+            _ => disk.f_bavail.saturating_mul(disk.f_frsize),
+        })
     }
 
     /// How long a stored message may wait to be archived together with others.

@@ -44,7 +44,7 @@ pub fn back_up(path: &Path, copy: &Path, progress: OnProgress<'_>) -> Result<Vec
         let (path, copy) = (path.display(), copy.display());
         match trouble {
             Trouble::Damaged(why) => format!("made no backup: {why}; mles history '{path}' --check shows whether the original is damaged"),
-            Trouble::Foreign(_) | Trouble::InUse | Trouble::Passing(_) => format!("can't back up '{path}' to '{copy}': {trouble}"),
+            Trouble::Foreign(_) | Trouble::InUse | Trouble::Full | Trouble::Unsynced(_) | Trouble::Passing(_) => format!("can't back up '{path}' to '{copy}': {trouble}"),
         }
     })?;
     refuse_existing(copy)?;

@@ -178,10 +178,11 @@ impl Job<'_> {
             let done = total.saturating_sub(purge::remaining(connection)?);
             progress(Progress::part(REMOVING, done, total));
             if !purge.may_grow_log() {
-                vacuum::wait_for_empty_log(connection, &self.machine)?;
+                vacuum::wait_for_empty_log(connection, self.path, &self.machine)?;
             }
             let transaction = connection.unchecked_transaction()?;
             purge.step(connection, &mut discard)?;
+            payloads::sync_removals(&folder)?;
             transaction.commit()?;
             if self.server_runs {
                 self.machine.sleep(SERVER_TURN);

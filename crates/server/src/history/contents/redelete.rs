@@ -13,7 +13,7 @@ use crate::history::base::location::folder_of;
 use crate::history::base::platform::Machine;
 use crate::history::file::archive::tombstones;
 use crate::history::file::connection::connect;
-use crate::history::file::payloads::locate;
+use crate::history::file::payloads::{locate, sync_removals};
 use crate::history::file::purge::Purge;
 use crate::history::file::salvage::check::check_tombstones;
 use crate::history::file::tables::create_tables;
@@ -73,6 +73,7 @@ pub fn apply(path: &Path, deletions: &[Deletion], retentions: &Retentions) -> Re
     while purge.has_work() {
         purge.step(&connection, &mut discard)?;
     }
+    sync_removals(&folder)?;
     transaction.commit()?;
     Ok(count)
 }

@@ -77,33 +77,33 @@ pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
 }
 
 impl Archive {
-    /// Creates the tables if a channel is kept, and adds what the window's table has and the archive lacks. `None` if
-    /// the file has no archive and needs none. It runs its own transaction.
-    pub(crate) fn open(
-        connection: &Connection,
-        files: Files,
-        settings: &ArchiveSettings,
-    ) -> Result<Option<Self>, Trouble> {
-        let exists = has_archive(connection)?;
-        if !exists && settings.retentions.keeps_nothing() {
-            return Ok(None);
-        }
-        let mut archive = Self {
+    pub(crate) fn new(files: Files, settings: &ArchiveSettings) -> Self {
+        Self {
             settings: settings.clone(),
             files,
             upkeep: Upkeep::default(),
             omissions: Omissions::default(),
             missing: BTreeMap::new(),
-        };
-        archive.files.create()?;
+        }
+    }
+
+    /// Creates the tables, and adds what the window's table has and the archive lacks. It runs its own transaction,
+    /// which `may_commit` can refuse.
+    pub(crate) fn open(
+        &mut self,
+        connection: &Connection,
+        may_commit: impl FnOnce() -> Result<(), Trouble>,
+    ) -> Result<(), Trouble> {
+        let exists = has_archive(connection)?;
+        self.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
         create_tables(connection)?;
         repeats::search_once(connection)?;
-        tombstones::adopt_log(connection, &settings.retentions)?;
-        archive.files.settle(connection)?;
+        tombstones::adopt_log(connection, &self.settings.retentions)?;
+        self.files.settle(connection)?;
         let count_holes = || number(connection, "SELECT count(*) FROM hole").ok();
         let holes = count_holes();
-        archive.with_tables(connection, |tables| {
+        self.with_tables(connection, |tables| {
             let created = "INSERT OR IGNORE INTO guard VALUES ('created', ?)"; // V5.6
             tables.execute(created, [tables.now as i64])?;
             if !exists {
@@ -113,10 +113,10 @@ impl Archive {
             adopt::adopt(tables, true)?;
             adopt::forget_deferred(tables)
         })?;
-        archive.omissions.has_new_holes = count_holes() > holes;
+        self.omissions.has_new_holes = count_holes() > holes;
+        may_commit()?;
         connection.execute_batch("COMMIT")?;
-        archive.files.settle(connection)?;
-        Ok(Some(archive))
+        self.files.settle(connection)
     }
 
     fn with_tables<T>(

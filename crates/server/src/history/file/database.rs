@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::{DateCorrection, Name};
 use rusqlite::Connection;
+use rusqlite::config::DbConfig;
 
 use super::archive::Archive;
 use super::connection::{connect_to_locked, has_tables};
 use super::flusher::Flusher;
 use super::lock::Lock;
+use super::open_log::OpenLog;
 use super::pool::Open;
 use super::purge::{self, Purge};
 use super::scrub::Scrub;
@@ -20,13 +22,14 @@ use super::tables::{create_tables, dates, stamps};
 use super::trouble::Trouble;
 use super::wal;
 use crate::history::base::changes::Stored;
-use crate::history::base::location::{PENDING, folder_of, identity, log_of};
+use crate::history::base::location::{PENDING, directory_of, folder_of, identity, log_of};
 use crate::history::base::platform::Machine;
 
 mod care;
 mod changes;
 mod copies;
 mod insert;
+mod room;
 mod trim;
 
 /// An open file. Only one server has it open at a time; other programs may read it, and write to it for moments.
@@ -116,12 +119,15 @@ impl Database {
              PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {LOG_KEPT};"
         ))?;
         create_tables(&connection)?;
+        let log = OpenLog::new(path, &connection, machine)?;
+        // The file may be new, or a salvage may have failed to sync its name.
+        machine.sync_folder(&directory_of(path))?;
         let last_id = number(&connection, "SELECT ifnull(max(id), 0) FROM entry")?;
         Ok(Self {
             readers: None,
             has_opened_archive: false,
             was_empty,
-            flusher: Flusher::new(path, for_flusher, machine)?,
+            flusher: Flusher::new(log, for_flusher, machine),
             machine: machine.clone(),
             archive: None,
             purge: Purge::open(&connection, path, machine)?,
@@ -187,9 +193,14 @@ impl Database {
         if self._lock.database.metadata()?.len() == 0 {
             return Err(Trouble::emptied());
         }
+        self.flusher.log.check()?;
+
+        let frames = checkpoint(&self.connection, "NOOP")?;
         self.connection
             .prepare_cached("BEGIN IMMEDIATE")?
             .execute([])?;
+        let _ = self.flusher.log.extend(frames); // The transaction may fit all the same.
+
         self.channels.clear();
         let select = "SELECT channel, ts FROM forgotten";
         let mut select = self.connection.prepare_cached(select)?;
@@ -226,10 +237,20 @@ impl Database {
     /// Waits until all commits are on the disk.
     pub(crate) fn sync(&mut self) -> Result<(), Trouble> {
         if !self.is_synced {
-            self.flusher.sync_log(&self.connection)?;
+            self.flusher.log.sync(&self.connection)?;
             self.is_synced = true;
         }
         Ok(())
+    }
+
+    /// If so, the file takes no transaction until it is opened again.
+    pub(crate) fn has_failed_sync(&self) -> bool {
+        self.flusher.log.check().is_err()
+    }
+
+    /// See [`OpenLog::verify`].
+    pub(crate) fn verify_log(&self) -> Result<(), Trouble> {
+        self.flusher.log.verify(&self.connection)
     }
 
     /// Ends a transaction without its changes, if there is one.
@@ -239,6 +260,18 @@ impl Database {
         self.purge.forget_transaction();
         if let Some(archive) = &mut self.archive {
             archive.forget_transaction(&self.connection);
+        }
+    }
+}
+
+impl Drop for Database {
+    /// After a failed sync, the log is the only complete copy of its pages, so SQLite must not delete it.
+    fn drop(&mut self) {
+        let _ = self.flusher.wait();
+        if self.has_failed_sync() {
+            let _ = self
+                .connection
+                .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
         }
     }
 }

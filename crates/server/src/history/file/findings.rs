@@ -16,6 +16,8 @@ pub(crate) struct Findings {
     writer: OnceLock<(Arc<Queue>, Arc<HistoryFile>)>,
     /// Payload files about which the writer has to learn something.
     payloads: Mutex<BTreeMap<FileId, (PayloadFile, Verdict)>>,
+    /// Payload files without a row.
+    pub(crate) orphans: Mutex<Vec<FileId>>,
 }
 
 impl Findings {
@@ -48,6 +50,13 @@ impl Findings {
         let mut payloads = lock(&self.payloads);
         if payloads.insert(file.id, (file, verdict)).is_none() && payloads.len() == 1 {
             drop(payloads);
+            self.wake_writer();
+        }
+    }
+
+    pub(crate) fn note_orphans(&self, files: Vec<FileId>) {
+        if !files.is_empty() {
+            *lock(&self.orphans) = files;
             self.wake_writer();
         }
     }

@@ -10,13 +10,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use mles_common::io::file::sync_folder;
 use mles_sansio::EntryId;
 use rusqlite::Connection;
 
+use super::open_log::OpenLog;
 use super::tables::kept::key;
 use super::trouble::Trouble;
 use crate::history::base::health::FREE_MIN;
-use crate::history::base::location::{PENDING, folder_of, log_of};
+use crate::history::base::location::{PENDING, folder_of};
 use crate::history::base::platform::Machine;
 
 pub(crate) mod fuzz;
@@ -42,10 +44,12 @@ impl FileId {
 #[derive(Debug)]
 pub(crate) struct Files {
     pub(super) folder: PathBuf,
-    log: PathBuf,
+    log: Arc<OpenLog>,
     pub(super) machine: Machine,
     /// Whether `pending` may contain a file.
     is_unsettled: bool,
+    /// Whether the names of both folders are on the disk.
+    is_created: bool,
     pub(super) shortage: Arc<Shortage>,
 }
 
@@ -62,19 +66,26 @@ pub(crate) struct Shortage {
 
 impl Files {
     /// For the history file at `path`.
-    pub(crate) fn new(path: &Path, shortage: Arc<Shortage>, machine: &Machine) -> Self {
+    pub(crate) fn new(
+        path: &Path,
+        log: Arc<OpenLog>,
+        shortage: Arc<Shortage>,
+        machine: &Machine,
+    ) -> Self {
         Self {
             folder: folder_of(path),
-            log: log_of(path),
+            log,
             machine: machine.clone(),
             is_unsettled: true,
+            is_created: false,
             shortage,
         }
     }
 
-    pub(crate) fn create(&self) -> io::Result<()> {
+    pub(crate) fn create(&mut self) -> io::Result<()> {
         let pending = self.folder.join(PENDING);
-        if pending.is_dir() {
+        self.is_created &= pending.is_dir();
+        if self.is_created {
             return Ok(());
         }
         DirBuilder::new()
@@ -83,7 +94,9 @@ impl Files {
             .create(pending)?;
         // A power cut must not remove the new folders together with confirmed files.
         self.machine.sync_folder(&self.folder)?;
-        self.machine.sync_folder(&self.folder.join(".."))
+        self.machine.sync_folder(&self.folder.join(".."))?;
+        self.is_created = true;
+        Ok(())
     }
 
     pub(crate) fn has_space(&self) -> io::Result<bool> {
@@ -124,12 +137,13 @@ impl Files {
         unless_missing(fs::rename(self.folder.join(id.name()), self.pending(id))).map(drop)
     }
 
-    /// Call it before the commit, so that no row outlives its new file in a power cut.
+    /// Call it before the commit. After a power cut, no row may lack its new file, and no retired file may be back.
     pub(crate) fn sync(&self) -> io::Result<()> {
-        match self.is_unsettled {
-            true => self.machine.sync_folder(&self.folder.join(PENDING)),
-            false => Ok(()),
+        if self.is_unsettled {
+            self.machine.sync_folder(&self.folder.join(PENDING))?;
+            self.machine.sync_folder(&self.folder)?;
         }
+        Ok(())
     }
 
     /// Moves each pending file into the main folder if a row needs it, and removes it otherwise.
@@ -144,10 +158,9 @@ impl Files {
         let pending: Vec<_> = pending.into_iter().flatten().collect::<Result<_, _>>()?;
         // The rows must survive a power cut before their files move.
         if !pending.is_empty() {
-            unless_missing(
-                File::open(&self.log).and_then(|log| self.machine.sync(&log, &self.log)),
-            )?;
+            self.log.sync(connection)?;
         }
+        let mut has_removed = false;
         for file in pending {
             let Some(FileId(channel, id)) = file.file_name().to_str().and_then(FileId::parse)
             else {
@@ -155,8 +168,11 @@ impl Files {
             };
             match select.exists([channel, id.server as i64, id.number as i64])? {
                 true => fs::rename(file.path(), self.folder.join(file.file_name()))?,
-                false => fs::remove_file(file.path())?,
+                false => has_removed = fs::remove_file(file.path()).map(|()| true)?,
             }
+        }
+        if has_removed {
+            self.sync()?;
         }
         self.is_unsettled = false;
         Ok(())
@@ -167,25 +183,38 @@ impl Files {
     }
 }
 
-/// Moves the files that have no row into another folder.
+/// The files in the main folder that no row needs.
+pub(crate) fn unused(connection: &Connection, folder: &Path) -> Result<Vec<FileId>, Trouble> {
+    let select =
+        "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ? AND has_file NOT NULL";
+    let mut unused = Vec::new();
+    for file in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
+        if let Some(id) = file?.file_name().to_str().and_then(FileId::parse)
+            && !connection.prepare_cached(select)?.exists(key(id.0, id.1))?
+        {
+            unused.push(id);
+        }
+    }
+    Ok(unused)
+}
+
+/// Moves those files into another folder.
 pub(crate) fn move_unused(
     connection: &Connection,
     folder: &Path,
     to: &Path,
 ) -> Result<(), Trouble> {
-    let select = "SELECT 1 FROM archived WHERE channel = ? AND server = ? AND seq = ?";
-    for file in unless_missing(fs::read_dir(folder))?.into_iter().flatten() {
-        let name = file?.file_name();
-        if let Some(FileId(channel, id)) = name.to_str().and_then(FileId::parse)
-            && !connection
-                .prepare_cached(select)?
-                .exists(key(channel, id))?
-        {
-            DirBuilder::new().recursive(true).mode(0o700).create(to)?;
-            fs::rename(folder.join(&name), to.join(&name))?;
-        }
+    for name in unused(connection, folder)?.into_iter().map(FileId::name) {
+        DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+        fs::rename(folder.join(&name), to.join(&name))?;
     }
-    Ok(())
+    Ok(sync_removals(folder)?)
+}
+
+/// Keeps a power cut from bringing back the files that were removed without [`Files`].
+pub(crate) fn sync_removals(folder: &Path) -> io::Result<()> {
+    unless_missing(sync_folder(&folder.join(PENDING)))?;
+    unless_missing(sync_folder(folder)).map(drop)
 }
 
 /// Calls `open` with the place of a file, which may move meanwhile. `None` if the file is gone.
@@ -211,7 +240,7 @@ pub(crate) fn remove_channel(folder: &Path, channel: i64) -> io::Result<()> {
             }
         }
     }
-    Ok(())
+    sync_removals(folder)
 }
 
 pub(crate) fn unless_missing<T>(result: io::Result<T>) -> io::Result<Option<T>> {

@@ -11,7 +11,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use mles_common::io::file::with_suffix;
+use mles_common::io::file::{sync_folder, with_suffix};
 use rusqlite::Connection;
 
 use super::archive;
@@ -203,7 +203,6 @@ impl Replacement {
         let was_empty = real.metadata()?.len() == 0;
         // With a link, the path leads to a file at every moment.
         fs::hard_link(real, &aside).or_else(|_| fs::rename(real, &aside))?;
-        let sync = || File::open(real.with_file_name("."))?.sync_all();
         let complete = with_suffix(real, COMPLETE);
         fs::rename(&self.new, &complete)?;
         // SQLite would apply the old log to the new file.
@@ -212,9 +211,9 @@ impl Replacement {
             with_suffix(&aside, "-wal"),
         ))?;
         unless_missing(fs::remove_file(with_suffix(real, "-shm")))?;
-        let _ = sync(); // Some disks can't sync a folder.
+        sync_folder(&real.with_file_name("."))?;
         fs::rename(complete, real)?;
-        let _ = sync();
+        sync_folder(&real.with_file_name("."))?;
         // No deletion would ever reach a payload without a row. An emptied file will be restored, and needs them all.
         if !was_empty
             && let Err(trouble) = payloads::move_unused(

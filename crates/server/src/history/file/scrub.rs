@@ -7,15 +7,14 @@
 use std::fs::File;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use rusqlite::TransactionBehavior::Immediate;
 use rusqlite::{Connection, Transaction};
 
+use super::open_log::OpenLog;
 use super::sql::number;
 use super::trouble::Trouble;
-use super::vacuum::empty_log;
 
 /// The bytes that one step reads. It is a multiple of every page size.
 const PART: u64 = 1 << 20;
@@ -58,7 +57,13 @@ impl Scrub {
 
     /// No transaction may be open. `file` must be the lock's handle, because closing another one would release
     /// SQLite's locks.
-    pub(super) fn step(&mut self, connection: &Connection, file: &File, log: &Path, now: Instant) {
+    pub(super) fn step(
+        &mut self,
+        connection: &Connection,
+        file: &File,
+        log: &OpenLog,
+        now: Instant,
+    ) {
         // A reader or a full disk delays the scrub. New messages must not fail for that reason.
         if let Err(trouble) = self.try_step(connection, file, log, now) {
             tracing::debug!("--history-file: can't overwrite deleted messages yet: {trouble}");
@@ -70,21 +75,21 @@ impl Scrub {
         &mut self,
         connection: &Connection,
         file: &File,
-        log: &Path,
+        log: &OpenLog,
         now: Instant,
     ) -> Result<(), Trouble> {
         if self.offset.is_none() {
-            empty_log(connection)?;
+            log.empty(connection)?;
             self.is_requested = false;
         }
         let offset = *self.offset.get_or_insert(0);
 
         let page_size = number(connection, "PRAGMA page_size")? as usize;
         if !find_traces(file, offset, page_size)?.is_empty() {
-            empty_log(connection)?;
+            log.empty(connection)?;
             let transaction = Transaction::new_unchecked(connection, Immediate)?;
             // With an empty log and the write lock, nobody else can change the file.
-            if log.metadata()?.len() > 0 {
+            if log.file.metadata()?.len() > 0 {
                 return Err(Trouble::Passing("another program writes to it".to_owned()));
             }
             for trace in find_traces(file, offset, page_size)? {

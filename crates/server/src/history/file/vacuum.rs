@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use rusqlite::Connection;
 
+use super::open_log::empty_log;
 use super::sql::number;
 use super::trouble::Trouble;
+use crate::history::base::location::log_of;
 use crate::history::base::platform::Machine;
 
 /// How long one attempt to empty the log waits for readers. No other program can write meanwhile.
@@ -21,7 +23,7 @@ pub(crate) fn vacuum(
 ) -> Result<(), Trouble> {
     let path = path.canonicalize()?;
     let folder = path.parent().unwrap_or(Path::new("/"));
-    wait_for_empty_log(connection, machine)?;
+    wait_for_empty_log(connection, &path, machine)?;
     // One copy is temporary, and one passes through the log, which adds a header to each page.
     let needed = used_bytes(connection)? * 21 / 10;
     let free = machine.free_space(folder)?;
@@ -33,10 +35,10 @@ pub(crate) fn vacuum(
     // The system's temporary folder may be in memory.
     connection.pragma_update(None, "temp_store_directory", folder.to_string_lossy())?;
     connection.execute_batch("PRAGMA temp_store = FILE")?;
-    let vacuumed = connection.execute_batch("VACUUM");
+    let vacuumed = connection.execute_batch("VACUUM").map_err(Trouble::from);
     connection.execute_batch("PRAGMA temp_store = MEMORY; PRAGMA temp_store_directory = ''")?;
     // A failed rewrite must give its space back too.
-    let emptied = wait_for_empty_log(connection, machine);
+    let emptied = wait_for_empty_log(connection, &path, machine);
     vacuumed?;
     emptied
 }
@@ -51,27 +53,20 @@ pub(crate) fn used_bytes(connection: &Connection) -> Result<u64, Trouble> {
 /// Tries [`empty_log`] for some seconds. SQLite itself does not wait for the checkpoint of another connection.
 pub(crate) fn wait_for_empty_log(
     connection: &Connection,
+    path: &Path,
     machine: &Machine,
 ) -> Result<(), Trouble> {
     let patience = number(connection, "PRAGMA busy_timeout")?;
     connection.busy_timeout(ATTEMPT)?;
-    let mut emptied = empty_log(connection);
+    let mut emptied = empty_log(connection, &log_of(path));
     for _ in 1..ATTEMPTS {
-        if emptied.is_ok() {
+        // A second sync would succeed without the pages of the first.
+        if matches!(emptied, Ok(()) | Err(Trouble::Unsynced(_))) {
             break;
         }
         machine.sleep(ATTEMPT);
-        emptied = empty_log(connection);
+        emptied = empty_log(connection, &log_of(path));
     }
     connection.busy_timeout(Duration::from_millis(patience as u64))?;
     emptied
-}
-
-/// Copies the write-ahead log into the file, and cuts it to nothing.
-pub(crate) fn empty_log(connection: &Connection) -> Result<(), Trouble> {
-    let is_busy = connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0))?;
-    match is_busy {
-        true => Err(Trouble::Passing("another program is reading it".to_owned())),
-        false => Ok(()),
-    }
 }

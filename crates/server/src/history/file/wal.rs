@@ -14,8 +14,8 @@ use super::sql::PAGE_SIZE;
 use super::trouble::Trouble;
 use crate::history::base::location::{lock_of, log_of};
 
-const HEADER: usize = 32;
-const FRAME_HEADER: usize = 24;
+pub(super) const HEADER: usize = 32;
+pub(super) const FRAME_HEADER: usize = 24;
 
 /// With its lowest bit set, checksums read big-endian words.
 const MAGIC: u32 = 0x377f_0682;
@@ -44,6 +44,10 @@ impl Synced {
         lock_file.write_all_at(&[&self.salt[..], &self.frames.to_be_bytes()].concat(), 0)
     }
 }
+
+/// The length of the lock file while no sync of the log has failed. A failure cuts the last byte off, which even a
+/// broken disk allows.
+pub(super) const TRUSTED: u64 = 13;
 
 pub(crate) fn salt_of(log: &File) -> Option<Salt> {
     read_at(log, 16)
@@ -227,7 +231,7 @@ mod tests {
         };
         assert!(!is_damage_at(&commit_three(), 100));
         let synced = commit_three().len();
-        database.flusher.sync_log(&connection).unwrap();
+        database.flusher.log.sync(&connection).unwrap();
         let log = commit_three();
         for offset in (0..60)
             .chain((60..log.len()).step_by(499))
@@ -249,7 +253,7 @@ mod tests {
         fs::write(lock_of(&path), "").unwrap();
         assert!(is_damage_at(&log, 100));
         // An earlier version may use the file next.
-        database.flusher.sync_log(&connection).unwrap();
+        database.flusher.log.sync(&connection).unwrap();
         assert!(Synced::read(&path).is_some());
         drop((connection, database));
         assert!(Synced::read(&path).is_none());

@@ -7,7 +7,7 @@ use mles_sansio::Event;
 use super::History;
 use crate::history::base::changes::HOUR;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
-use crate::history::base::selection::{Count, Filter, Selection};
+use crate::history::base::selection::{Candidate, Count, Filter, Selection};
 
 /// Deletions that the node applies at once.
 const PART: usize = 500;
@@ -22,8 +22,8 @@ const IDLE_POLLS_MAX: u32 = 300;
 const PAUSED: &str = "the disk is full or slow, or another program is reading the file; the server removes the \
                       remaining messages from the file as soon as it can";
 const STOPPING: &str = "the server is stopping";
-const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow; if the disk is \
-                            full, free about 32 MiB, and repeat the command";
+const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow; fix the cause \
+                            that 'mles status' names, and repeat the command";
 
 /// The result of a deletion that the node has applied.
 #[derive(Debug, PartialEq, Eq)]
@@ -183,6 +183,15 @@ impl Eraser {
                     (self.0.machine.unix() + HOUR).min(self.0.latest_settled().unwrap_or(u64::MAX))
                 }
             };
+            // On a full disk, the messages will not reach the file before the deletion does.
+            if let Some(refused) = queue.refused() {
+                for stored in refused {
+                    let message =
+                        Candidate::of(&stored.channel, &stored.record, stored.who.as_deref());
+                    selection.add(filter, &message);
+                }
+                is_complete = true;
+            }
             let found = reader.select(filter, &mut |message| {
                 if message.ts <= latest_right {
                     selection.add(filter, &message);

@@ -170,6 +170,14 @@ impl Backlog {
         self.lines.keys()
     }
 
+    pub(crate) fn messages(&self) -> impl Iterator<Item = &Stored> {
+        let items = self.lines.values().flat_map(|line| &line.items);
+        items.filter_map(|item| match item {
+            Item::Message(stored) => Some(stored),
+            Item::Waiter(_) => None,
+        })
+    }
+
     /// Takes an equal share from each channel, and the waiters that have reached the front.
     pub(crate) fn take_turn(&mut self, waiters: &mut Vec<Waiter>) -> Turn {
         let latest = std::mem::take(&mut self.missed).into_values();

@@ -10,8 +10,10 @@ use crate::base::inbox::Inbox;
 pub(crate) enum Waiter {
     /// A thread that is about to read the file.
     Thread(SyncSender<()>),
-    /// A thread that is about to confirm a message or a deletion.
+    /// A thread that is about to confirm a message.
     Publisher(SyncSender<()>),
+    /// A thread that is about to confirm a deletion or another change, which needs no room for messages.
+    Changes(SyncSender<()>),
     Session(Report),
     /// The writer stores these copies after the commit.
     Repair(Box<Copies>, CopyReport),
@@ -49,12 +51,15 @@ impl Waiter {
     /// Whether its answer promises that something is on the disk.
     #[cfg(feature = "history")]
     pub(crate) fn needs_sync(&self) -> bool {
-        matches!(self, Self::Publisher(_) | Self::Session(_))
+        matches!(
+            self,
+            Self::Publisher(_) | Self::Changes(_) | Self::Session(_)
+        )
     }
 
     pub(crate) fn is_urgent(&self) -> bool {
         match self {
-            Self::Thread(_) | Self::Publisher(_) | Self::Repair(..) => true,
+            Self::Thread(_) | Self::Publisher(_) | Self::Changes(_) | Self::Repair(..) => true,
             Self::Session(report) => report.commit.is_urgent,
         }
     }

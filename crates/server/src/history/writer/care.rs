@@ -3,17 +3,18 @@
 use std::fs::File;
 use std::time::{Duration, Instant};
 
+use mles_common::io::thread::lock;
 use mles_sansio::history::Input;
 
 use super::{Writer, opened};
-use crate::history::base::health::WriteError;
+use crate::history::base::health::{Report, WriteError};
 use crate::history::base::location::{folder_of, identity};
 use crate::history::file::closed;
 use crate::history::file::lock::Lock;
 use crate::history::file::payload_file::{PayloadFile, Verdict};
 use crate::history::file::pool::Open;
 use crate::history::file::salvage::Replacement;
-use crate::history::file::salvage::check::check;
+use crate::history::file::salvage::check::{check, find_orphans};
 use crate::history::file::trouble::Trouble;
 use crate::history::queue::backlog::WriterState;
 
@@ -180,8 +181,17 @@ impl Writer {
         }
         let (readers, folder) = (self.readers.clone(), folder_of(&self.path));
         let day = self.queue.machine.unix() / DAY.as_micros() as u64;
+        // The operator may yet restore a file that was set aside, which needs its payloads.
+        let health = self.counters.health().clone();
+        let is_original = Report::new(health, &self.queue.machine)
+            .set_aside
+            .is_empty();
         // The readers report every error.
-        let job = move || drop(check(&readers, &folder, is_small, day));
+        let job = move || {
+            if check(&readers, &folder, is_small, day).is_ok() && is_original {
+                let _ = find_orphans(&readers, &folder);
+            }
+        };
         let pause = match self.queue.machine.in_background(Box::new(job)) {
             Ok(_) => DAY,
             Err(_) => CHECK_DELAY,
@@ -191,6 +201,11 @@ impl Writer {
 
     /// Returns whether there were payloads to review.
     fn review_payloads(&mut self) -> Result<bool, Trouble> {
+        let orphans = std::mem::take(&mut *lock(&self.readers.findings.orphans));
+        if !orphans.is_empty() {
+            opened(&mut self.database)?.remove_payloads(&orphans)?;
+        }
+
         let files = self.readers.findings.take_payloads(PAYLOADS);
         if files.is_empty() {
             return Ok(false);
@@ -269,6 +284,7 @@ impl Writer {
         let mut replacement = Replacement::create(&self.path, &machine)?;
         self.counters.health().write_error = Some(WriteError::Replaced);
         self.policy.found_incomplete(machine.now());
+        self.only_deletes = false;
         self.queue.set_writer(WriterState::Failed);
         self.marks.set();
         self.stand_by()?;

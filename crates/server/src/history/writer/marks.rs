@@ -26,6 +26,7 @@ pub(super) struct Marks {
     existing: Vec<PathBuf>,
     /// The number of the loss that stands for the marks and for damage. Readers are told again when it rises.
     number: u64,
+    machine: Machine,
 }
 
 impl Marks {
@@ -37,6 +38,7 @@ impl Marks {
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
             number: 0,
+            machine: machine.clone(),
         }
     }
 
@@ -60,6 +62,7 @@ impl Marks {
 
     pub(super) fn set(&mut self) {
         if !self.own.exists() && File::create(&self.own).is_ok() {
+            let _ = self.machine.sync_folder(&self.own.with_file_name(".")); // The disk is failing already.
             self.existing.retain(|mark| *mark != self.own);
             self.existing.push(self.own.clone());
         }

@@ -30,8 +30,9 @@ impl Writer {
             .lock()
             .and_then(|lock| Database::open(&self.path, lock, &self.queue.machine));
         match opened {
-            Err(Trouble::Passing(why)) => {
-                Err(Trouble::Passing(inaccessible(&self.path).unwrap_or(why)))
+            Err(trouble @ (Trouble::Full | Trouble::Unsynced(_) | Trouble::Passing(_))) => {
+                let why = inaccessible(&self.path).unwrap_or_else(|| trouble.to_string());
+                Err(Trouble::Passing(why))
             }
             opened => opened,
         }
@@ -48,13 +49,22 @@ impl Writer {
         self.known_file = None;
     }
 
-    /// Opens the file, unless it is open and still in its place.
+    /// Opens the file, unless it is open, still in its place, and no sync has failed.
     pub(super) fn reopen(&mut self) -> Result<(), Trouble> {
         let readers = self.readers.clone();
         let _pause = readers.pause();
 
         if let Some(moved) = self.database.take_if(|database| !database.is_in_place()) {
             self.leave(moved);
+        }
+        if let Some(database) = self
+            .database
+            .as_ref()
+            .filter(|database| database.has_failed_sync())
+        {
+            // SQLite remembers which pages it has copied, and forgets that only when the file is closed.
+            database.verify_log()?;
+            self.database = None;
         }
         if self.database.is_none() {
             self.care.standby = None;

@@ -104,7 +104,7 @@ impl Policy {
                 return Operation::BeginComparison;
             }
             State::Writing { .. } => next_upkeep,
-            State::Failed { retry_at } => Some(retry_at),
+            State::Failed { retry_at } => Some(next_upkeep.map_or(retry_at, |at| at.min(retry_at))),
         };
         if self.next_sync.take_if(|at| *at <= now).is_some() {
             return Operation::Sync {

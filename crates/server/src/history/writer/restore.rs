@@ -58,7 +58,7 @@ impl Restorer<'_> {
         match (trouble, open_to_read(path)) {
             (Trouble::Foreign(_) | Trouble::InUse, _) => nothing(Extent::Nothing),
             (Trouble::Damaged(_), Ok(connection)) => self.read_part(&connection),
-            (Trouble::Passing(_), Ok(connection)) => self
+            (_, Ok(connection)) => self
                 .read_whole(&connection)
                 .unwrap_or_else(|_| self.read_part(&connection)),
             // The file is still empty.

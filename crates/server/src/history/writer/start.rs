@@ -116,6 +116,7 @@ impl Writer {
             log_limit: LOG_MAX,
             first_stamps: None,
             has_failed: false,
+            only_deletes: false,
         }
     }
 

@@ -3,6 +3,7 @@
 use super::Database;
 use crate::history::base::health::Figures;
 use crate::history::file::payload_file::{PayloadFile, Verdict};
+use crate::history::file::payloads::FileId;
 use crate::history::file::trouble::Trouble;
 
 impl Database {
@@ -25,6 +26,7 @@ impl Database {
         self.begin(&[])?;
         if let Some(archive) = &mut self.archive {
             archive.adopt_window(&self.connection)?;
+            self.require_room()?;
         }
         self.commit()?;
         self.tidy()
@@ -33,6 +35,17 @@ impl Database {
     pub(crate) fn has_space_for_payloads(&self) -> bool {
         let archive = self.archive.as_ref();
         archive.is_some_and(|archive| archive.files.has_space().unwrap_or(false))
+    }
+
+    /// Removes the files of these payloads, unless a row needs them after all.
+    pub(crate) fn remove_payloads(&mut self, files: &[FileId]) -> Result<(), Trouble> {
+        if let Some(archive) = &mut self.archive {
+            files
+                .iter()
+                .try_for_each(|file| archive.files.retire(*file))?;
+            archive.files.sync()?;
+        }
+        self.tidy()
     }
 
     /// Makes these payloads' rows agree with the files. Returns the number of newly lost payloads.

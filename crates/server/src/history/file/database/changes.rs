@@ -12,7 +12,7 @@ use crate::history::file::archive::{Archive, senders};
 use crate::history::file::connection::BUSY_TIMEOUT;
 use crate::history::file::payloads::Files;
 use crate::history::file::pool::ReadPool;
-use crate::history::file::tables::{dates, deletions, watches};
+use crate::history::file::tables::{dates, deletions, kept, watches};
 use crate::history::file::trouble::Trouble;
 use crate::history::file::{closed, vacuum};
 
@@ -44,9 +44,16 @@ impl Database {
         if settings.is_closed {
             closed::mark(&self.connection)?;
         }
-        let files = Files::new(&self.path, readers.shortage.clone(), &self.machine);
-        let opened = Archive::open(&self.connection, files, settings);
-        self.archive = opened.inspect_err(|_| self.roll_back())?;
+        let has_archive = kept::has_archive(&self.connection)?;
+        if has_archive || !settings.retentions.keeps_nothing() {
+            let (log, shortage) = (self.flusher.log.clone(), readers.shortage.clone());
+            let files = Files::new(&self.path, log, shortage, &self.machine);
+            let mut archive = Archive::new(files, settings);
+            let opened = archive.open(&self.connection, || self.require_room());
+            // An archive that has no room for the window's messages can still delete.
+            self.archive = (has_archive || opened.is_ok()).then_some(archive);
+            opened.inspect_err(|_| self.roll_back())?;
+        }
         self.measure_window()
     }
 
@@ -101,6 +108,9 @@ impl Database {
         }
         for (channel, range) in &changes.deleted_by_peers {
             self.purge.of_peers.add(channel, *range);
+        }
+        if !turn.messages.is_empty() {
+            self.require_room()?;
         }
         self.delete(&changes.deletions)
     }
@@ -167,7 +177,8 @@ impl Database {
         let archive = self.archive.as_mut();
         archive.map_or(Ok(()), |archive| {
             archive.fill_holes(&self.connection, missed)
-        })
+        })?;
+        self.require_room()
     }
 
     /// Call it after a commit. It puts the files of payloads in their place, and overwrites deleted messages.
@@ -176,6 +187,7 @@ impl Database {
         if let Some(archive) = &mut self.archive {
             archive.files.settle(&self.connection)?;
         }
+        self.keep_log_short();
         if let Some((_, patience)) = self
             .empty_log_at
             .filter(|(at, _)| *at <= self.machine.now())
@@ -183,10 +195,15 @@ impl Database {
             // A reader may prevent it. That must not hold up new messages, so later commits try again without waiting.
             self.connection.busy_timeout(patience)?;
             let retry = (self.machine.now() + Duration::from_secs(1), Duration::ZERO);
-            self.empty_log_at = vacuum::empty_log(&self.connection).err().map(|_| retry);
+            self.empty_log_at = self
+                .flusher
+                .log
+                .empty(&self.connection)
+                .err()
+                .map(|_| retry);
             self.connection.busy_timeout(BUSY_TIMEOUT)?;
         }
-        Ok(())
+        self.flusher.log.check()
     }
 
     /// Continues to overwrite the traces of removed messages. Returns when to call it again.
@@ -196,16 +213,22 @@ impl Database {
         }
         if self.scrub.next_step().is_some_and(|at| at <= now) {
             self.connection.busy_timeout(READER_PATIENCE)?;
-            self.scrub
-                .step(&self.connection, &self._lock.database, &self.log_path, now);
+            self.scrub.step(
+                &self.connection,
+                &self._lock.database,
+                &self.flusher.log,
+                now,
+            );
             self.connection.busy_timeout(BUSY_TIMEOUT)?;
         }
+        self.flusher.log.check()?;
         Ok(self.scrub.next_step())
     }
 
     /// Rewrites the file, so that no copy of a deleted message remains in it.
     pub(crate) fn vacuum(&mut self) -> Result<(), Trouble> {
         self.flusher.wait()?;
-        vacuum::vacuum(&self.connection, &self.path, &self.machine)
+        let vacuum = || vacuum::vacuum(&self.connection, &self.path, &self.machine);
+        self.flusher.log.guard(vacuum)
     }
 }

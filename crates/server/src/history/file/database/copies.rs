@@ -22,6 +22,9 @@ impl Database {
         deletions::record_losses(&self.connection, &skipped_by(&merge))?;
         let expired = archive.keep_up(&self.connection, 2 * merge.messages.len() + 1)?;
         deletions::remove_expired(&self.connection, &expired)?;
+        if !merge.messages.is_empty() {
+            self.require_room()?;
+        }
         Ok(Some(merge))
     }
 

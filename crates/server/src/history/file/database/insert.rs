@@ -69,7 +69,10 @@ impl Database {
             }
             insert.raw_execute()?;
         }
-        Ok(())
+        match entries.is_empty() {
+            true => Ok(()),
+            false => self.require_room(),
+        }
     }
 
     /// Identifies an entry: a hash of the id of its channel, its origin and its sequence number.

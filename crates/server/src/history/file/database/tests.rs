@@ -1,4 +1,4 @@
-//! Deletions on a disk with little free space, one transaction at a time.
+//! A disk with little free space, one transaction at a time.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -23,26 +23,29 @@ use crate::history::file::pool::ReadPool;
 use crate::history::file::purge::window_index;
 use crate::history::file::select::select;
 use crate::history::file::sql::number;
-use crate::history::file::vacuum;
+use crate::history::file::trouble::Trouble;
 use crate::test_dir::TestDir;
+
+mod log;
 
 const FREE: u64 = 400_000;
 const ROWS: &str = "SELECT (SELECT count(*) FROM entry) + (SELECT count(*) FROM archived)";
 
 #[derive(Debug)]
-struct TightDisk;
+struct TightDisk(u64);
 
 impl Platform for TightDisk {
     fn free_space(&self, _: &Path) -> io::Result<u64> {
-        Ok(FREE)
+        Ok(self.0)
     }
 }
 
 fn open(folder: &TestDir) -> Database {
-    let (path, machine) = (
-        folder.path().join("history.db"),
-        Machine(Arc::new(TightDisk)),
-    );
+    open_on(folder, Arc::new(TightDisk(FREE)))
+}
+
+fn open_on(folder: &TestDir, disk: Arc<dyn Platform>) -> Database {
+    let (path, machine) = (folder.path().join("history.db"), Machine(disk));
     let rules = vec![(Channels::Prefix("".into()), Retention::Forever)];
     let settings = ArchiveSettings {
         retentions: Arc::new(Retentions::new(rules)),
@@ -55,8 +58,8 @@ fn open(folder: &TestDir) -> Database {
     database
 }
 
-/// Both tables get a message of 2,000 bytes for each date, numbered from 1.
-fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
+/// A message of 2,000 bytes for each date, numbered from 1.
+fn turn(dates: impl IntoIterator<Item = u64>) -> Turn {
     let message = |(seq, ts)| {
         let (origin, uid, frame) = (
             NodeId(1 << 80),
@@ -76,16 +79,24 @@ fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
             who: None,
         }
     };
-    let turn = Turn {
+    Turn {
         messages: (1..).zip(dates).map(message).collect(),
         ..Turn::default()
-    };
-    let mut database = open(folder);
+    }
+}
+
+/// Both tables get the messages of [`turn`], before the disk becomes tight.
+fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
+    let turn = turn(dates);
+    let mut database = open_on(folder, Arc::new(TightDisk(u64::MAX)));
     database.begin(&[]).unwrap();
     database.insert(&turn.messages).unwrap();
     database.apply(&turn, &Changes::default()).unwrap();
     database.commit().unwrap();
-    vacuum::empty_log(&database.connection).unwrap();
+    drop(database);
+
+    let database = open(folder);
+    database.flusher.log.empty(&database.connection).unwrap();
     database
 }
 
@@ -137,6 +148,29 @@ fn an_interrupted_deletion_hides_its_messages_and_continues() {
     assert_eq!(finish(&mut database), 4);
     let bytes = number(&database.connection, "SELECT bytes FROM kept").unwrap();
     assert_eq!(bytes, 2 * (2000 + 5 + 100));
+}
+
+#[test]
+fn a_refused_transaction_gives_its_space_back() {
+    let folder = TestDir::new();
+    let mut database = filled(&folder, 1..=10);
+
+    // A reader of an earlier state prevents the ordinary way to empty the log.
+    let reader = connect(&database.path).unwrap();
+    reader.execute_batch("BEGIN").unwrap();
+    number(&reader, ROWS).unwrap();
+    let change = "INSERT INTO forgotten VALUES ('other', 0)";
+    database.connection.execute_batch(change).unwrap();
+    let committed = database.sizes();
+
+    database.begin(&[]).unwrap();
+    let refused = database.insert(&turn(1..=2000).messages);
+    assert!(matches!(refused, Err(Trouble::Full)), "{refused:?}");
+    database.roll_back();
+    assert!(database.sizes()[1] > FREE);
+
+    database.release_log().unwrap();
+    assert_eq!(database.sizes(), committed);
 }
 
 #[test]
@@ -298,7 +332,7 @@ fn secrets_in(folder: &TestDir) -> BTreeSet<u64> {
 fn a_scrub_leaves_only_the_texts_that_are_not_deleted() {
     const COUNT: u64 = 6000;
     let folder = TestDir::new();
-    let mut database = open(&folder);
+    let mut database = open_on(&folder, Arc::new(TightDisk(u64::MAX)));
     add(&mut database, (1..=COUNT).map(text).collect());
     // In this order, SQLite has to rebuild many pages.
     let mut numbers = Vec::from_iter(1..=COUNT);

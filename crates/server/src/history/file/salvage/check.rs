@@ -9,9 +9,10 @@ use super::shape::{Shape, quoted};
 use crate::history::base::unavailable::Unavailable;
 use crate::history::file::findings::Findings;
 use crate::history::file::payload_file::PayloadFile;
-use crate::history::file::payloads::FileId;
+use crate::history::file::payloads::{self, FileId};
 use crate::history::file::pool::ReadPool;
 use crate::history::file::sql::number;
+use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 
 /// The archived rows that one transaction reads.
@@ -83,6 +84,20 @@ pub(crate) fn check(
     }
     tracing::debug!("--history-file: the check has found no damage");
     Ok(())
+}
+
+/// Reports the payload files that no row needs. Call it after a [`check`] without damage.
+pub(crate) fn find_orphans(readers: &ReadPool, folder: &Path) -> Result<(), Unavailable> {
+    readers.read(false, |connection| {
+        if has_archive(connection)? {
+            let mut orphans = payloads::unused(connection, folder)?;
+            // An older copy of the database may be in place for a while. It does not know the later runs.
+            let mut knows = connection.prepare("SELECT 1 FROM origin WHERE server = ?")?;
+            orphans.retain(|file| knows.exists([file.1.server as i64]).unwrap_or(false));
+            readers.findings.note_orphans(orphans);
+        }
+        Ok(())
+    })
 }
 
 /// `scope` is a table, or the number of errors to find in the whole file.

@@ -1,0 +1,111 @@
+//! The write-ahead log: its length, and failed syncs.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rustix::io::Errno;
+
+use super::*;
+use crate::history::file::wal;
+
+#[derive(Debug, Default)]
+struct FlakyDisk {
+    fails_next_sync: AtomicBool,
+}
+
+impl Platform for FlakyDisk {
+    fn sync(&self, _: &File, _: &Path) -> io::Result<()> {
+        match self.fails_next_sync.swap(false, Ordering::Relaxed) {
+            true => Err(Errno::DQUOT.into()),
+            false => Ok(()),
+        }
+    }
+
+    fn free_space(&self, _: &Path) -> io::Result<u64> {
+        Ok(u64::MAX)
+    }
+}
+
+fn store_one(database: &mut Database) -> Result<(), Trouble> {
+    database.begin(&[])?;
+    database.insert(&turn([1]).messages)?;
+    database.commit()?;
+    database.sync()
+}
+
+/// The log has two messages, and the sync of the second one has failed.
+fn after_failed_sync(folder: &TestDir) -> Database {
+    let disk = Arc::new(FlakyDisk::default());
+    let mut database = open_on(folder, disk.clone());
+    store_one(&mut database).unwrap();
+
+    disk.fails_next_sync.store(true, Ordering::Relaxed);
+    let error = store_one(&mut database).unwrap_err().to_string();
+    assert!(
+        error.ends_with("raise the quota, or free some space"),
+        "{error}"
+    );
+    database
+}
+
+#[test]
+fn after_a_failed_sync_nothing_succeeds_until_the_log_is_copied() {
+    let folder = TestDir::new();
+    let mut database = after_failed_sync(&folder);
+    assert!(matches!(database.sync(), Err(Trouble::Unsynced(_))));
+    assert!(matches!(
+        store_one(&mut database),
+        Err(Trouble::Unsynced(_))
+    ));
+    database.verify_log().unwrap();
+
+    // The next run knows of the failure too.
+    let (path, salt) = (
+        database.path.clone(),
+        wal::salt_of(&database.flusher.log.file),
+    );
+    drop(database);
+    let mut database = Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
+    assert_eq!(database.sizes()[1], 0);
+
+    store_one(&mut database).unwrap();
+    assert_ne!(wal::salt_of(&database.flusher.log.file), salt);
+    assert_eq!(
+        number(&database.connection, "SELECT count(*) FROM entry").unwrap(),
+        3
+    );
+}
+
+#[test]
+fn frames_that_the_system_has_dropped_after_a_failed_sync_are_damage() {
+    let folder = TestDir::new();
+    let database = after_failed_sync(&folder);
+    let last_frame = 32 + (database.flusher.frames().unwrap() as u64 - 1) * 1048;
+    let log = &database.flusher.log.file;
+    log.write_all_at(&[0; 1048], last_frame).unwrap();
+    assert!(
+        wal::check(&database.path).is_ok(),
+        "it looks like a power cut"
+    );
+
+    assert!(matches!(database.verify_log(), Err(Trouble::Damaged(_))));
+    let path = database.path.clone();
+    drop(database);
+    assert!(matches!(wal::check(&path), Err(Trouble::Damaged(_))));
+}
+
+#[test]
+fn small_commits_rarely_change_the_length_of_an_emptied_log() {
+    let folder = TestDir::new();
+    let mut database = open_on(&folder, Arc::new(FlakyDisk::default()));
+    database.flusher.log.empty(&database.connection).unwrap();
+
+    let mut lengths = BTreeSet::new();
+    for _ in 0..200 {
+        store_one(&mut database).unwrap();
+        lengths.insert(database.sizes()[1]);
+        wal::check(&database.path).unwrap();
+    }
+    assert!(lengths.len() <= 8, "{lengths:?}");
+}

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 pub(crate) use keys::Keys;
+use mles_common::io::file::create_private_folder;
 use mles_server::backup::{folder, restore_journal};
 use mles_server::base::user::User;
 use mles_server::base::variables::Env;
@@ -17,7 +18,6 @@ use mles_server::config::inventory::Inventory;
 use mles_server::history::base::progress::OnProgress;
 use mles_server::history::config::ArchiveSettings;
 use mles_server::history::contents::check::Checked;
-use mles_server::history::contents::snapshot::create_private_folder;
 use mles_server::history::file::closed;
 use mles_server::replicas::backup_record::Record;
 use mles_server::replicas::bundle;

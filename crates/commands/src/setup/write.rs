@@ -5,6 +5,7 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::Path;
 use std::process::ExitCode;
 
+use mles_common::io::file::sync_folder;
 use mles_sansio::access::Rule;
 use mles_server::base::installation::hint;
 use mles_server::base::installation::hint::shell_word;
@@ -55,6 +56,11 @@ fn create_directories(missing: &[&Path]) -> Result<(), String> {
             .recursive(true)
             .mode(mode)
             .create(directory)
+            .and_then(|()| {
+                missing
+                    .iter()
+                    .try_for_each(|new| sync_folder(&new.join("..")))
+            })
             .map_err(|error| explain(directory, &error))
     })
 }

@@ -81,10 +81,7 @@ impl NamedFile {
 pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let directory = &Path::new(".").join(path.parent().unwrap_or(path));
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)?;
+    create_private_folder(directory)?;
     let next = NEXT.fetch_add(1, Ordering::Relaxed);
     let temporary = with_suffix(path, &format!(".{}.{next}", std::process::id()));
     // A leftover of a crash has the same name at most after a restart in a container.
@@ -112,11 +109,27 @@ pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
 /// # Errors
 /// Those of the operating system.
 pub fn sync_folder(path: &Path) -> io::Result<()> {
-    match rustix::fs::fsync(File::open(path)?) {
-        // Some network disks can't sync a folder.
-        Ok(()) | Err(Errno::INVAL | Errno::NOTSUP) => Ok(()),
-        Err(error) => Err(error.into()),
+    let synced = File::open(path).and_then(|folder| folder.sync_all());
+    match synced.as_ref().map_err(Errno::from_io_error) {
+        // Some network disks can't sync a folder, and a user may be unable to list it.
+        Err(Some(Errno::INVAL | Errno::NOTSUP | Errno::ACCESS)) => Ok(()),
+        _ => synced,
     }
+}
+
+/// Creates a folder and those above it, so that they survive a power cut. Only this user can read them.
+///
+/// # Errors
+/// Those of the operating system.
+pub fn create_private_folder(path: &Path) -> io::Result<()> {
+    let missing = path
+        .ancestors()
+        .take_while(|folder| !folder.join(".").exists());
+    let missing = Vec::from_iter(missing);
+    DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    missing
+        .into_iter()
+        .try_for_each(|folder| sync_folder(&folder.join("..")))
 }
 
 /// The path with text appended to its last component.

@@ -10,12 +10,12 @@ use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use mles_common::io::file::sync_folder;
+use mles_common::io::file::{create_private_folder, sync_folder};
 use ring::digest::{Context, SHA256, digest};
 use serde::{Deserialize, Serialize};
 
 use super::medium;
-use crate::history::contents::snapshot::{create_private, create_private_folder, sync_and_uncache};
+use crate::history::contents::snapshot::{create_private, sync_and_uncache};
 use crate::replicas::bundle;
 use crate::replicas::bundle::{Named, at};
 use crate::replicas::lineage::Lineage;

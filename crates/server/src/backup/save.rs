@@ -55,6 +55,7 @@ impl Destination {
                 return Err(rustix::io::Errno::NOENT.into());
             }
             DirBuilder::new().mode(0o700).create(&directory)?;
+            sync_folder(&directory.join(".."))?;
         }
         rustix::fs::access(&directory, rustix::fs::Access::WRITE_OK)?;
         let lock = File::open(&directory)?;

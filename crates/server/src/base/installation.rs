@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use mles_common::io::file::create_private_folder;
 use unit::Unit;
 
 use crate::base::variables::{Env, IMAGE_VARIABLE};
@@ -49,14 +50,11 @@ pub fn data_directory(env: &dyn Fn(&str) -> Option<OsString>) -> Option<PathBuf>
 
 /// Creates the data directory if necessary. An error is a clause that says what to do.
 pub(crate) fn created_data_directory() -> Result<PathBuf, String> {
-    use std::os::unix::fs::DirBuilderExt;
-
     const ADVICE: &str = "set XDG_DATA_HOME to a directory that this user can write";
     let directory = data_directory(&|name| std::env::var_os(name));
     let directory = directory.ok_or_else(|| format!("there is no data directory; {ADVICE}"))?;
 
-    let mut builder = std::fs::DirBuilder::new();
-    match builder.recursive(true).mode(0o700).create(&directory) {
+    match create_private_folder(&directory) {
         Ok(()) => Ok(directory),
         Err(error) => Err(format!(
             "can't create '{}': {error}; {ADVICE}",

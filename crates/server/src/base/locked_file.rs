@@ -99,13 +99,10 @@ impl LockedFile {
                 .map_err(|error| explain(&self.path, &error))?;
             self.content = content.to_vec();
         }
-        match sync_folder(&self.path.with_file_name(".")) {
-            Err(error) if error.kind() != ErrorKind::PermissionDenied => Err(format!(
-                "changed '{}', but a power cut may undo that: {error}; check the disk",
-                self.path.display()
-            )),
-            Ok(()) | Err(_) => Ok(()),
-        }
+        sync_folder(&self.path.with_file_name(".")).map_err(|error| {
+            let path = self.path.display();
+            format!("changed '{path}', but a power cut may undo that: {error}; check the disk")
+        })
     }
 
     fn store(&self, content: &[u8]) -> io::Result<()> {

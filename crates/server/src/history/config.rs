@@ -1,11 +1,10 @@
 //! The settings of the history and the archive.
 
-use std::fs::DirBuilder;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use mles_common::io::address::Address;
+use mles_common::io::file::create_private_folder;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Archive, RepairRole, Retention, Retentions};
@@ -96,10 +95,7 @@ impl ArchiveSettings {
         let Some(directory) = &self.data_directory else {
             return Ok(());
         };
-        let created = DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(directory);
+        let created = create_private_folder(directory);
         created.map_err(|error| {
             format!(
                 "--keep: can't create the data directory '{}': {error}; give --history-file with a path that the \

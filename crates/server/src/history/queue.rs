@@ -329,6 +329,7 @@ impl Queue {
 
     /// The writer has ended.
     pub(crate) fn end(&self) {
+        self.accept_deletions(None);
         self.set_writer(WriterState::Failed);
         self.close();
         self.has_ended.store(true, Ordering::Release);
@@ -360,13 +361,16 @@ impl Queue {
         let mut state = lock(&self.state);
         let now = self.machine.now();
         state.backlog.set_writer(now, writer);
-        state.refused_turn = None;
         self.announce_level(now, &mut state);
     }
 
-    /// The failed writer has no room for these messages, but still deletes.
-    pub(crate) fn accept_deletions(&self, turn: Vec<Stored>) {
-        lock(&self.state).refused_turn = Some(turn);
+    /// With a turn: the failed writer has no room for these messages, but still deletes.
+    pub(crate) fn accept_deletions(&self, turn: Option<Vec<Stored>>) {
+        lock(&self.state).refused_turn = turn;
+    }
+
+    pub(crate) fn accepts_deletions(&self) -> bool {
+        lock(&self.state).refused_turn.is_some()
     }
 
     /// While the writer only deletes: all messages that wait for the archive.

@@ -70,8 +70,6 @@ pub struct Writer {
     first_stamps: Option<String>,
     /// Whether the file may have lost something in this run. The node may have ended before it learned of that.
     has_failed: bool,
-    /// Whether the writer has failed for lack of room, and can still delete.
-    only_deletes: bool,
 }
 
 /// What the writer has taken from the queue since its last commit.
@@ -122,7 +120,7 @@ impl Writer {
             .into_iter()
             .flatten()
             .min(),
-            false => next_removal.filter(|_| self.only_deletes),
+            false => next_removal.filter(|_| self.queue.accepts_deletions()),
         };
         let result = match self.policy.next(now, next_upkeep, || self.queue.is_saved()) {
             Operation::Take { not_before, until } => return self.take(now, not_before, until),
@@ -174,6 +172,17 @@ impl Writer {
     }
 
     fn end(&mut self) -> Next {
+        // SQLite would ignore a sync that fails while it closes the file.
+        if let Some(Err(trouble)) = self
+            .database
+            .as_mut()
+            .map(|database| database.flusher.finish())
+        {
+            tracing::warn!(
+                "--history-file: can't write to '{}': {trouble}",
+                self.path.display()
+            );
+        }
         (self.database, self.care.standby, self.pending) = Default::default();
         self.care.read_only = None;
         self.owner = Owner::default();
@@ -314,12 +323,12 @@ impl Writer {
         if !self.policy.is_complete() {
             self.update_marks();
         }
-        if self.only_deletes
+        if self.queue.accepts_deletions()
             && self.policy.is_idle()
             && let Err(trouble) = self.delete_only()
         {
             self.fail(trouble);
-            self.only_deletes = false;
+            self.queue.accept_deletions(None);
         }
         self.pending.waiters.clear();
         if !self.pending.vacuums.is_empty() {
@@ -369,7 +378,7 @@ impl Writer {
         let database = self
             .database
             .as_mut()
-            .filter(|_| is_complete || self.only_deletes && self.policy.is_idle());
+            .filter(|_| is_complete || self.queue.accepts_deletions() && self.policy.is_idle());
         let database = database.ok_or("the server can't write to the history file")?;
         if is_complete {
             self.queue.set_writer(WriterState::Vacuuming);
@@ -390,10 +399,17 @@ impl Writer {
         self.discard(&new);
         self.comparison = Comparison::default();
         self.pending.copies.clear();
-        self.only_deletes = false;
+        // Without room, the writer can still delete.
+        let deletes =
+            matches!(trouble, Trouble::Full) && self.database.is_some() && self.knows_file();
+        self.queue
+            .accept_deletions(deletes.then(|| self.pending.turn.messages.clone()));
         self.queue.set_writer(WriterState::Failed);
         if let Some(database) = &mut self.database {
             database.roll_back();
+            if deletes {
+                let _ = database.release_log(); // A deletion may fit all the same.
+            }
         }
         if let Trouble::Damaged(why) = trouble {
             self.counters.health().damage.get_or_insert(why);
@@ -402,10 +418,7 @@ impl Writer {
         }
         let error = match &trouble {
             Trouble::InUse => WriteError::InUse,
-            Trouble::Full => {
-                self.begin_deleting_only();
-                WriteError::Full
-            }
+            Trouble::Full => WriteError::Full,
             Trouble::Damaged(why)
             | Trouble::Foreign(why)
             | Trouble::Unsynced(why)

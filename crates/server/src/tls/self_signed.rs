@@ -4,15 +4,15 @@
 //! One file holds the certificate and the key, and is replaced atomically: two servers that start at once never mix
 //! pairs.
 
-use std::fs::{DirBuilder, File};
+use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::net::IpAddr;
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use mles_common::io::address::ascii_name;
-use mles_common::io::file::replace;
+use mles_common::io::file::{create_private_folder, replace};
 use mles_common::io::random;
 use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose};
 use rustix::fs::{FlockOperation, flock};
@@ -196,10 +196,7 @@ fn reusable(key: &PrivateKeyDer<'_>) -> Option<KeyPair> {
 
 /// Otherwise two programs could each create a key, and one of them would print a wrong pin.
 fn lock(directory: &Path) -> io::Result<File> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(directory)?;
+    create_private_folder(directory)?;
     // A running server holds the lock on the directory itself, for its push files.
     let path = directory.join(LOCK);
     let lock = File::open(&path).or_else(|_| File::create(&path))?;

@@ -194,8 +194,8 @@ fn the_check_removes_payload_files_without_a_row(binary: &Binary) {
     erase(&site, &server, &format!("--channel family --id {deleted}")).assert_code(0);
     server.stop().assert_code(0);
 
-    // The second file is of a run that this database does not know.
-    let unknown = file("0123456789ab.1");
+    // If the database is an older copy, a newer one may need the second file.
+    let unknown = file(&format!("{kept}0"));
     for path in [&file(&deleted), &unknown] {
         fs::write(path, photo("first", 20_000)).unwrap();
     }

@@ -1,12 +1,12 @@
 //! The directory of an export. Its names stay valid and distinct if it is copied to Windows, macOS or a FAT disk.
 
 use std::collections::HashMap;
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::DirBuilderExt;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use mles_common::io::file::{create_private_folder, sync_folder};
 use mles_common::io::random;
 use unicode_normalization::UnicodeNormalization;
 
@@ -24,7 +24,7 @@ pub(super) enum Saved {
 impl Folder {
     /// A new directory is as private as the history file.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
-        DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+        create_private_folder(path)?;
         let mut entries = HashMap::new();
         for entry in fs::read_dir(path)? {
             let entry = entry?;
@@ -76,17 +76,7 @@ impl Folder {
 
     /// Makes the names durable, if the file system supports that.
     pub(super) fn sync(&self) -> io::Result<()> {
-        match File::open(&self.path)?.sync_all() {
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    ErrorKind::InvalidInput | ErrorKind::Unsupported
-                ) =>
-            {
-                Ok(())
-            }
-            synced => synced,
-        }
+        sync_folder(&self.path)
     }
 }
 

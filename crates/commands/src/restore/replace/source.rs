@@ -4,10 +4,10 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
-use mles_common::io::file::sync_folder;
+use mles_common::io::file::{create_private_folder, sync_folder};
 use mles_server::backup::folder::{HISTORY, MANIFEST, Manifest, ManifestError};
 use mles_server::backup::{folder, medium};
-use mles_server::history::contents::snapshot::{copy_readable, create_private_folder};
+use mles_server::history::contents::snapshot::copy_readable;
 use mles_server::replicas::bundle;
 use mles_server::replicas::bundle::{Bundle, CONFIG, DATA, SETTINGS, at};
 use mles_server::replicas::lineage::Lineage;

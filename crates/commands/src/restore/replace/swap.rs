@@ -6,10 +6,9 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use mles_common::io::file::{self, sync_folder};
+use mles_common::io::file::{self, create_private_folder, sync_folder};
 use mles_server::backup::folder;
 use mles_server::base::user::User;
-use mles_server::history::contents::snapshot::create_private_folder;
 use mles_server::replicas::bundle::at;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;

@@ -1,13 +1,13 @@
 //! Makes a verified copy of a history file and its payloads, while a server may be using them. The copy shares no file
 //! with the original.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use mles_common::io::file::{sync_folder, with_suffix};
+use mles_common::io::file::{create_private_folder, sync_folder, with_suffix};
 use percent_encoding::{NON_ALPHANUMERIC, percent_encode};
 use rusqlite::Connection;
 use rustix::io::Errno;
@@ -366,11 +366,6 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
         .create_new(true)
         .mode(0o600)
         .open(path)
-}
-
-/// Also creates the missing folders above it.
-pub fn create_private_folder(path: &Path) -> io::Result<()> {
-    DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
 /// A verification then reads what the disk has stored, and not the kernel's cache.

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
 use rusqlite::Connection;
@@ -18,6 +19,7 @@ pub(crate) struct Flusher {
     connection: Arc<Mutex<Connection>>,
     machine: Machine,
     thread: Option<JoinHandle<()>>,
+    copied_at: Instant,
     /// The error of the last request.
     trouble: Arc<Mutex<Option<Trouble>>>,
 }
@@ -30,6 +32,7 @@ impl Flusher {
             connection: Arc::new(Mutex::new(connection)),
             machine: machine.clone(),
             thread: None,
+            copied_at: machine.now(),
             trouble: Arc::default(),
         }
     }
@@ -44,6 +47,11 @@ impl Flusher {
             return Ok(false);
         }
         self.wait()?;
+        let copies = copies || self.copied_at + COPY_INTERVAL <= self.machine.now();
+        if copies {
+            self.copied_at = self.machine.now();
+        }
+
         let (log, connection) = (self.log.clone(), self.connection.clone());
         let (machine, trouble) = (self.machine.clone(), self.trouble.clone());
         let run = move || *lock(&trouble) = flush(&log, &lock(&connection), &machine, copies).err();
@@ -54,6 +62,13 @@ impl Flusher {
     /// The number of committed frames. The writer's own connection can't tell that during a transaction.
     pub(super) fn frames(&self) -> Result<i64, Trouble> {
         Ok(checkpoint(&lock(&self.connection), "NOOP")?)
+    }
+
+    /// Syncs and copies the log, and waits for that.
+    pub(crate) fn finish(&mut self) -> Result<(), Trouble> {
+        self.wait()?;
+        self.start(true)?;
+        self.wait()
     }
 
     /// Waits for the last request.
@@ -76,7 +91,6 @@ fn flush(
     copies: bool,
 ) -> Result<(), Trouble> {
     log.sync(connection)?;
-    log.sync_record();
 
     let bytes = checkpoint(connection, "NOOP")? * i64::from(PAGE_SIZE);
     if copies || bytes >= machine.scale().of(COPY_BYTES) as i64 {
@@ -87,3 +101,6 @@ fn flush(
 
 /// Bytes in the log above which it is copied. Pages that change often are then copied only once.
 const COPY_BYTES: u64 = 4 << 20;
+
+/// A trickle starts the log again this often. After each expiry, only a short log then has to be filled with zeros.
+const COPY_INTERVAL: Duration = Duration::from_secs(10 * 60);

@@ -13,7 +13,7 @@ use rusqlite::Connection;
 
 use super::sql::{PAGE_SIZE, checkpoint};
 use super::trouble::Trouble;
-use super::wal::{FRAME_HEADER, HEADER, Log, Synced, TRUSTED, salt_of};
+use super::wal::{AFTER_FAILURE, FRAME_HEADER, HEADER, Log, Synced, salt_of};
 use crate::history::base::location::{lock_of, log_of};
 use crate::history::base::platform::Machine;
 
@@ -32,7 +32,7 @@ pub(crate) struct OpenLog {
 }
 
 impl OpenLog {
-    /// For a database that has just been opened. Empties the log if a sync of it may have failed.
+    /// For a database that has just been opened. Empties the log if a sync of it has failed.
     pub(super) fn new(
         database: &Path,
         connection: &Connection,
@@ -49,17 +49,15 @@ impl OpenLog {
             failure: OnceLock::new(),
             machine: machine.clone(),
         };
-        if log.lock_file.metadata()?.len() == TRUSTED {
-            return Ok(log);
-        }
-
-        match empty_log(connection, &log.path) {
-            Ok(()) => {
-                log.record(Synced::default());
-                let _ = log.lock_file.set_len(TRUSTED); // Otherwise the next run empties the log too.
-                log.sync_record();
-            }
-            Err(trouble) => _ = log.failure.set(trouble.to_string()),
+        let length = log.lock_file.metadata()?.len();
+        if length == AFTER_FAILURE
+            && let Err(trouble) = empty_log(connection, &log.path)
+        {
+            log.failure.get_or_init(|| trouble.to_string());
+        } else if length <= AFTER_FAILURE {
+            // A new record claims no frames.
+            let _ = log.lock_file.set_len(AFTER_FAILURE + 1);
+            let _ = log.lock_file.sync_data();
         }
         Ok(log)
     }
@@ -76,12 +74,12 @@ impl OpenLog {
         let result = work();
         if let Err(Trouble::Unsynced(why)) = &result {
             self.failure.get_or_init(|| why.clone());
-            let _ = self.lock_file.set_len(TRUSTED - 1); // The first error is reported.
+            let _ = self.lock_file.set_len(AFTER_FAILURE); // The first error is reported.
         }
         result
     }
 
-    /// Syncs what was committed until now. It costs one wait for the disk, because the record is synced later.
+    /// Syncs what was committed until now. It costs one wait for the disk, because the system writes the record later.
     pub(crate) fn sync(&self, connection: &Connection) -> Result<(), Trouble> {
         let _syncing = lock(&self.syncing);
         let committed = self.committed(connection);
@@ -142,14 +140,10 @@ impl OpenLog {
     }
 
     fn record(&self, synced: Synced) {
-        // The messages are safe without the record.
+        // The messages are safe without the record. An outdated one only claims too little.
         if let Err(error) = synced.write(&self.lock_file) {
             tracing::debug!("--history-file: can't write to the lock file: {error}");
         }
-    }
-
-    pub(super) fn sync_record(&self) {
-        let _ = self.lock_file.sync_data(); // An outdated record only claims too little.
     }
 }
 

@@ -3,14 +3,14 @@
 //! A file is in the subfolder `pending` while its row is being added or removed. After the transaction, and after a
 //! crash, the row decides where the file belongs. No start ever has to list the main folder.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mles_common::io::file::sync_folder;
+use mles_common::io::file::{create_private_folder, sync_folder};
 use mles_sansio::EntryId;
 use rusqlite::Connection;
 
@@ -88,10 +88,7 @@ impl Files {
         if self.is_created {
             return Ok(());
         }
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(pending)?;
+        create_private_folder(&pending)?;
         // A power cut must not remove the new folders together with confirmed files.
         self.machine.sync_folder(&self.folder)?;
         self.machine.sync_folder(&self.folder.join(".."))?;
@@ -205,7 +202,7 @@ pub(crate) fn move_unused(
     to: &Path,
 ) -> Result<(), Trouble> {
     for name in unused(connection, folder)?.into_iter().map(FileId::name) {
-        DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+        create_private_folder(to)?;
         fs::rename(folder.join(&name), to.join(&name))?;
     }
     Ok(sync_removals(folder)?)

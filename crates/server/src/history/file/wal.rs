@@ -45,9 +45,8 @@ impl Synced {
     }
 }
 
-/// The length of the lock file while no sync of the log has failed. A failure cuts the last byte off, which even a
-/// broken disk allows.
-pub(super) const TRUSTED: u64 = 13;
+/// The length of the lock file after a failed sync. It is usually a byte longer, because shortening needs no room.
+pub(super) const AFTER_FAILURE: u64 = 13;
 
 pub(crate) fn salt_of(log: &File) -> Option<Salt> {
     read_at(log, 16)

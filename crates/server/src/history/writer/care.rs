@@ -204,6 +204,10 @@ impl Writer {
         let orphans = std::mem::take(&mut *lock(&self.readers.findings.orphans));
         if !orphans.is_empty() {
             opened(&mut self.database)?.remove_payloads(&orphans)?;
+            tracing::info!(
+                "--keep: removed {} payload files whose messages are gone",
+                orphans.len()
+            );
         }
 
         let files = self.readers.findings.take_payloads(PAYLOADS);
@@ -284,7 +288,7 @@ impl Writer {
         let mut replacement = Replacement::create(&self.path, &machine)?;
         self.counters.health().write_error = Some(WriteError::Replaced);
         self.policy.found_incomplete(machine.now());
-        self.only_deletes = false;
+        self.queue.accept_deletions(None);
         self.queue.set_writer(WriterState::Failed);
         self.marks.set();
         self.stand_by()?;

@@ -151,7 +151,7 @@ impl Writer {
         }
         self.commit()?;
         if !self.policy.is_complete() {
-            self.only_deletes = false;
+            self.queue.accept_deletions(None);
             self.report_failure();
             self.queue.set_writer(WriterState::Working);
             self.counters.health().write_error = None;

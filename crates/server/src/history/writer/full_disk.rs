@@ -9,17 +9,6 @@ use crate::history::file::trouble::Trouble;
 use crate::history::queue::waiter::Waiter;
 
 impl Writer {
-    /// Call it when a transaction has found no room.
-    pub(super) fn begin_deleting_only(&mut self) {
-        let knows_file = self.knows_file();
-        if let Some(database) = self.database.as_mut().filter(|_| knows_file) {
-            let _ = database.release_log(); // A deletion may fit all the same.
-            self.only_deletes = true;
-            self.queue
-                .accept_deletions(self.pending.turn.messages.clone());
-        }
-    }
-
     /// Takes one step of the deletions and the expiry that are due, and confirms the deletions.
     pub(super) fn delete_only(&mut self) -> Result<(), Trouble> {
         let (database, now) = (opened(&mut self.database)?, self.queue.machine.now());
@@ -37,13 +26,22 @@ impl Writer {
         let was_deleting =
             !changes.deletions.is_empty() || purge::remaining(database.connection())? > 0;
         let turn = Turn {
-            has_unknown_hole: self.pending.turn.has_unknown_hole,
+            has_unknown_hole: self.pending.turn.has_unknown_hole
+                && changes.losses.keys().any(|(channel, _)| channel.is_empty()),
             ..Turn::default()
         };
         database.begin(&changes.corrections)?;
         database.apply(&turn, changes)?;
         database.commit()?;
-        *changes = Default::default();
+        // Otherwise each attempt to store the turn would meet these messages, and delete them again.
+        let deletions = std::mem::take(changes).deletions;
+        let waiting = &mut self.pending.turn.messages;
+        waiting.retain(|stored| {
+            !deletions
+                .iter()
+                .any(|deletion| stored.is_deleted_by(deletion))
+        });
+
         database.sync()?;
         for waiter in &self.pending.waiters {
             if let Waiter::Changes(signal) = waiter {

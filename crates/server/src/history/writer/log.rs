@@ -46,9 +46,7 @@ impl Writer {
                     log >> 20
                 );
             }
-            database.flusher.wait()?;
-            database.flusher.start(true)?;
-            database.flusher.wait()?;
+            database.flusher.finish()?;
             self.queue.finish_turn(0);
             self.log_limit = 2 * log;
         }

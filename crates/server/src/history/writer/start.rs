@@ -116,7 +116,6 @@ impl Writer {
             log_limit: LOG_MAX,
             first_stamps: None,
             has_failed: false,
-            only_deletes: false,
         }
     }
 

@@ -12,7 +12,7 @@ use crate::history::file::payload_file::PayloadFile;
 use crate::history::file::payloads::{self, FileId};
 use crate::history::file::pool::ReadPool;
 use crate::history::file::sql::number;
-use crate::history::file::tables::kept::has_archive;
+use crate::history::file::tables::kept::{has_archive, key};
 use crate::history::file::trouble::Trouble;
 
 /// The archived rows that one transaction reads.
@@ -86,14 +86,20 @@ pub(crate) fn check(
     Ok(())
 }
 
+/// Whether the archive has got as far as an id. A channel that was forgotten has left only its tombstones.
+const IS_REACHED: &str = "SELECT 1 FROM archived WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
+    UNION ALL SELECT 1 FROM hole WHERE channel = ?1 AND server = ?2 AND seq >= ?3 \
+    UNION ALL SELECT 1 FROM tombstone LEFT JOIN kept ON kept.name = tombstone.channel \
+    WHERE kept.id IS (SELECT id FROM kept WHERE id = ?1) AND server = ?2 AND ?3 BETWEEN low AND high";
+
 /// Reports the payload files that no row needs. Call it after a [`check`] without damage.
 pub(crate) fn find_orphans(readers: &ReadPool, folder: &Path) -> Result<(), Unavailable> {
     readers.read(false, |connection| {
         if has_archive(connection)? {
             let mut orphans = payloads::unused(connection, folder)?;
-            // An older copy of the database may be in place for a while. It does not know the later runs.
-            let mut knows = connection.prepare("SELECT 1 FROM origin WHERE server = ?")?;
-            orphans.retain(|file| knows.exists([file.1.server as i64]).unwrap_or(false));
+            // An older copy of the database may be in place for a while. It does not know the later messages.
+            let mut knows = connection.prepare(IS_REACHED)?;
+            orphans.retain(|file| knows.exists(key(file.0, file.1)).unwrap_or(false));
             readers.findings.note_orphans(orphans);
         }
         Ok(())

@@ -163,9 +163,14 @@ impl Files {
             else {
                 continue;
             };
-            match select.exists([channel, id.server as i64, id.number as i64])? {
-                true => fs::rename(file.path(), self.folder.join(file.file_name()))?,
-                false => has_removed = fs::remove_file(file.path()).map(|()| true)?,
+            let settled = self.folder.join(file.file_name());
+            if select.exists([channel, id.server as i64, id.number as i64])? {
+                fs::rename(file.path(), settled)?;
+            } else {
+                // A power cut can leave a file in both folders, and renaming it then has no effect.
+                unless_missing(fs::remove_file(settled))?;
+                fs::remove_file(file.path())?;
+                has_removed = true;
             }
         }
         if has_removed {

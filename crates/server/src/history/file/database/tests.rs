@@ -334,6 +334,10 @@ fn a_scrub_leaves_only_the_texts_that_are_not_deleted() {
     let folder = TestDir::new();
     let mut database = open_on(&folder, Arc::new(TightDisk(u64::MAX)));
     add(&mut database, (1..=COUNT).map(text).collect());
+    drop(database);
+    let mut database = open(&folder);
+    database.flusher.log.empty(&database.connection).unwrap();
+
     // In this order, SQLite has to rebuild many pages.
     let mut numbers = Vec::from_iter(1..=COUNT);
     numbers.sort_by_key(|seq| crc32fast::hash(&seq.to_le_bytes()));

@@ -47,6 +47,8 @@ export interface Envelope {
   readonly id: string;
   /** When the server accepted the entry, in microseconds of Unix time. */
   readonly ts: number;
+  /** Present if the entry's place in the history differs from `ts`, because some clock was ahead. Sort by `position ?? ts`. */
+  readonly position?: number;
   /** Stays the same if the sender repeats the message under a new id, after a crash of the server. */
   readonly sent?: string;
 }
@@ -361,7 +363,7 @@ export function repairLink(text: string): string;
 /** The first frame of a session. `live` is the text that the server sends after the history. */
 export function headerOf(header: {
   name: string; channel: string; key?: string; live?: string; entries?: string; since?: string; sent?: number; push?: Client['push'];
-  last?: number; start?: number; stubs?: number; notices?: string;
+  last?: number; start?: number; date?: number; stubs?: number; notices?: string;
   device?: string; person?: string; watch?: number; seen?: string; owners?: string[]; stored?: boolean; liveStubs?: boolean;
 }): string;
 /** The HTTP address of a channel's messages, from `client.url`. Null if no address can contain the channel's name. */

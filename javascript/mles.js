@@ -155,10 +155,10 @@ export function authOf(name, channel, key = '') {
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
 export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  const { device, person, watch, seen, owners, stored, access, liveStubs } = more;
+  const { device, person, watch, seen, owners, stored, access, liveStubs, date } = more;
   return JSON.stringify({
     uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored, access,
-    live_stubs: liveStubs,
+    live_stubs: liveStubs, date,
   });
 }
 
@@ -390,12 +390,16 @@ function parseId(id) {
 }
 
 /** The entry or the receipt in a split frame, or null if its envelope is malformed (E1.4). */
-function parseEntry({ uid, ts, at: id, sent, accepted, stored, size, kind, expired }, data) {
+function parseEntry({ uid, ts, position, at: id, sent, accepted, stored, size, kind, expired }, data) {
   const { server, number } = parseId(id) ?? {};
   if (typeof uid !== 'string' || !isWhole(ts) || server === undefined || !(accepted === undefined || isWhole(accepted))) return null;
   const stub = data === '' && isWhole(size) ? { size, kind: kind === 'text' ? kind : 'binary', expired: expired === true } : undefined; // V1.3
-  return { data, uid, ts, time: Math.floor(ts / 1000), id, server, number, sent, accepted, isUnstored: stored === false, stub };
+  const times = { ts, position: isWhole(position) ? position : ts, time: Math.floor(ts / 1000) }; // V8.2
+  return { data, uid, ...times, id, server, number, sent, accepted, isUnstored: stored === false, stub };
 }
+
+/** The part of an entry that every event's `envelope` has. */
+const envelopeOf = ({ id, ts, position }) => ({ id, ts, ...(position !== ts && { position }) });
 
 /** Makes `key` the newest of a Map, and evicts the oldest beyond `most`. Returns the evicted value, if any. */
 function setNewest(map, key, value, most) {
@@ -443,7 +447,7 @@ class SentRuns {
 class Received {
   runs; // the SentRuns for the next position
   #restored; // those of the stored position
-  #highest = new Map(); // SERVER -> { number, ts } of its last entry; the server that was silent for the longest time is first
+  #highest = new Map(); // SERVER -> { number, ts } of its last entry, with the position as `ts`; the server that was silent for the longest time is first
   #sent = new RecentMap(SENT_MAX); // its keys are the last values of `sent`
   #undated; // the values of #highest that come from a stored position, which has no times
   #forgotten = -1; // the latest `ts` of the servers that #highest has evicted
@@ -458,7 +462,7 @@ class Received {
   }
 
   /** Notes an entry or a receipt. Returns false for a duplicate (E4.1). */
-  add({ server, number, ts, sent }) {
+  add({ server, number, position: ts, sent }) {
     if (number <= (this.#highest.get(server)?.number ?? 0)) return false;
     while (this.#undated.length > 0) this.#undated.pop().ts = ts - 1; // they precede the first entry that follows the position
     const evicted = setNewest(this.#highest, server, { number, ts }, SERVERS_MAX);
@@ -998,7 +1002,8 @@ export class Client extends EventTarget {
   #replayLimit; // the option, which every replay uses
   #stubs; // the option
   #liveStubs; // the option
-  #start; // the `ts` before which the application wants no replayed entry, or undefined
+  #start; // the position before which the application wants no replayed entry, or undefined
+  #date; // the same for dates, if the application has chosen one (V1.2)
   #needsStart = true; // the next answer that has a `start` sets #start (V1.5)
   #isFirst = true; // no server has sent K or begun a replay
   #isRestored = false; // the client continues at a stored position
@@ -1080,11 +1085,14 @@ export class Client extends EventTarget {
     [this.#receives, this.#catchesUp, this.#wantsAllDeletions] = [receive, catchUp, allDeletions];
     if (position === undefined || position === null) {
       [this.#last, this.#start] = [last, start === undefined ? undefined : start * 1000];
+      this.#date = this.#start;
       return;
     }
     const stored = parsePosition(position);
     if (stored.channel !== this.channel) throw new TypeError('The position belongs to another channel.');
-    [this.#received, this.#start, this.#notices] = [new Received(stored.ids, JSON.parse(position).sent), stored.start, stored.notices];
+    const { sent, date } = JSON.parse(position);
+    [this.#received, this.#start, this.#notices] = [new Received(stored.ids, sent), stored.start, stored.notices];
+    this.#date = isWhole(date) ? date : undefined;
     [this.#isRestored, this.#needsStart] = [true, stored.start === undefined];
   }
 
@@ -1101,7 +1109,8 @@ export class Client extends EventTarget {
   get position() {
     if (this.#received === null || this.#guesser.isNeeded || !this.#receives || (this.#isFirst && !this.#isRestored)) return undefined;
     const sent = this.#received.runs.text || undefined;
-    return JSON.stringify({ channel: this.channel, ...this.#received.resumption(POSITION_IDS_MAX, this.#start), notices: this.#notices, sent });
+    const place = this.#received.resumption(POSITION_IDS_MAX, this.#start);
+    return JSON.stringify({ channel: this.channel, ...place, date: this.#date, notices: this.#notices, sent });
   }
 
   /** Messages that wait for a connection, oldest first. */
@@ -1125,7 +1134,8 @@ export class Client extends EventTarget {
     const { name, channel, key, push } = this;
     const [live, sent] = ['0'.repeat(32), Number.MAX_SAFE_INTEGER];
     const history = { last: this.#receives ? this.#last ?? this.#replayLimit : 0, start: sent, stubs: this.#stubs, notices: '0'.repeat(16) };
-    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history, ...this.#deviceFields })).length <= HEADER_MAX;
+    const further = { date: this.#date, ...this.#deviceFields };
+    return utf8(headerOf({ name, channel, key, push, live, entries: live, sent, since: '', ...history, ...further })).length <= HEADER_MAX;
   }
 
   /** Nothing if the names leave no room for the fields. */
@@ -1446,7 +1456,7 @@ export class Client extends EventTarget {
       token: null, // of its header, until the first frame
       counted: 0, // the `sent` of its header
       hasStart: false, // its header has `last` or `start`, so the replay may come from the archive (V4.3)
-      floor: 0, // the `ts` before which its replay has nothing for the application
+      floor: 0, // the position before which its replay has nothing for the application
       awaitsCount: true, // sends nothing before K, unless the server has no entries (E4.2)
       sent: new Queue(), // { message, at } of what may not have arrived
     };
@@ -1716,23 +1726,23 @@ export class Client extends EventTarget {
   }
 
   /** Takes a message or an announcement. An envelope allows only the announcement of its own uid (J3.8). */
-  #take({ data, uid, time, id, ts, sent, stub }) {
+  #take({ data, uid, time, id, ts, position, sent, stub }) {
     const name = typeof data === 'string' ? parseAnnouncement(data, this.channel) : null;
     const joiner = uid === undefined || uid === name ? name : null;
-    this.#give(this.#guesser.filter({ data, uid, time, id, ts, sent, stub, joiner }));
+    this.#give(this.#guesser.filter({ data, uid, time, id, ts, position, sent, stub, joiner }));
   }
 
   #give(entries) {
     const when = this.live ? 'live' : this.#returning ? 'missed' : 'history';
-    for (const { data, uid, time, id, ts, sent, stub, joiner } of entries) {
+    for (const { data, uid, time, id, ts, position, sent, stub, joiner } of entries) {
       if (!this.#receives || this.#isClosing) continue; // the loop still drives the guesser
       if (joiner === null) {
         if (uid?.startsWith('wss://') === false) this.#addName(uid); // E1.9; a bridge is nobody (B1.5)
-        const envelope = id === undefined ? undefined : { id, ts, ...(typeof sent === 'string' && { sent }) };
+        const envelope = id === undefined ? undefined : { ...envelopeOf({ id, ts, position }), ...(typeof sent === 'string' && { sent }) };
         if (stub !== undefined && this.#stubs !== undefined) this.#emit('stub', { ...stub, when, uid, time, id, envelope });
         else this.#emit('message', { data, when, uid, time, id, envelope });
       } else if (this.#addName(joiner) || when !== 'missed') { // a known name that has joined meanwhile is not news
-        this.#emit('join', { name: joiner, when, time, id, envelope: id === undefined ? undefined : { id, ts } });
+        this.#emit('join', { name: joiner, when, time, id, envelope: id === undefined ? undefined : envelopeOf({ id, ts, position }) });
       }
       if (this.#status === 'idle') return; // a listener has closed it
     }
@@ -1802,16 +1812,17 @@ export class Client extends EventTarget {
     return this.#guesser.isNeeded && !this.#isFirst;
   }
 
-  /** The fields `last`, `start` and `notices` of the next header (V1.1, V1.2, V1.5, V3.3). */
+  /** The fields `last`, `start`, `date` and `notices` of the next header (V1.1, V1.2, V1.5, V3.3). */
   #historyFields() {
     // Only a whole replay tells about messages that were sent under another token.
     if (!this.#receives) return { last: this.#guesser.doubtful.length === 0 ? 0 : undefined };
     const notices = this.#notices;
     const [last, stubs] = this.#guesser.isNeeded ? [] : [this.#replayLimit, this.#stubs]; // the guesser compares whole windows
     if (this.#isFirst && !this.#isRestored) {
-      return { last: this.#last > last ? last : this.#last ?? last, start: this.#start, stubs, notices };
+      return { last: this.#last > last ? last : this.#last ?? last, start: this.#start, date: this.#date, stubs, notices };
     }
-    return { last, start: this.#catchesUp && !this.#isComparing ? this.#start : undefined, stubs, notices };
+    const [start, date] = this.#catchesUp && !this.#isComparing ? [this.#start, this.#date] : [];
+    return { last, start, date, stubs, notices };
   }
 
   /** The first frame is the token (E1.1). */
@@ -1889,7 +1900,7 @@ export class Client extends EventTarget {
       link.timers.receipts?.(); // a server that slows this client is still reading (A8.5)
       delete link.timers.receipts;
       this.#leave();
-    } else if (isNew && (this.live || entry.ts >= link.floor)) { // an older server ignores `start`
+    } else if (isNew && (this.live || entry.position >= link.floor)) { // an older server ignores `start`
       this.#take(entry);
     }
   }
@@ -1901,11 +1912,11 @@ export class Client extends EventTarget {
     for (const message of messages) message.accepted = true;
     for (const message of confirmed) this.#tokens.set(message, this.#outgoing.token);
     for (const message of confirmed) if (link.sent.at(0)?.message === message) link.sent.shift();
-    const envelopeOf = ({ id }) => (id !== undefined && id === receipt?.id ? { id, ts: receipt.ts } : undefined);
+    const receiptOf = ({ id }) => (id !== undefined && id === receipt?.id ? envelopeOf(receipt) : undefined);
     for (const message of confirmed) {
       const isAgain = !messages.has(message);
       if (!isAgain && message.state !== 'sent') this.#setState(message, 'sent');
-      if (this.#status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: envelopeOf(message) });
+      if (this.#status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: receiptOf(message) });
     }
     this.#emitUnstored();
   }

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 
 use mles_sansio::header::announces;
 use mles_sansio::history::{
-    self, Copies, Deletion, Fetch, Fetched, GeneralLoss, Hole, HoleKind, Loss, MemoryRows,
-    Progress, StoredStamps, StoredState, StoredTime, TrustedTime,
+    self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress,
+    StoredStamps, StoredState, StoredTime,
 };
 use mles_sansio::{Name, Output, Record, silence};
 
@@ -16,8 +16,6 @@ pub(crate) struct Archive {
     pub(crate) deletions: Vec<Deletion>,
     pub(crate) stores_stamps: bool,
     channels: BTreeMap<Name, MemoryRows>,
-    general_losses: Vec<GeneralLoss>,
-    trusted: Option<TrustedTime>,
     watches: BTreeMap<Name, silence::Watch>,
     unanswered: VecDeque<history::Output>,
 }
@@ -64,8 +62,6 @@ impl Archive {
                     unix,
                 ));
             }
-            Output::History(history::Output::GeneralLoss(loss)) => self.general_losses.push(**loss),
-            Output::History(history::Output::TrustedTime(time)) => self.trusted = Some(**time),
             Output::History(request @ (Fetch(_) | Commit(_) | Copy(_))) => {
                 self.unanswered.push_back(request.clone())
             }
@@ -105,14 +101,14 @@ impl Archive {
         StoredState {
             deletions: self.deletions.clone(),
             losses,
-            general_losses: self.general_losses.clone(),
             senders: senders.collect(),
             watches: self.watches.values().cloned().collect(),
-            time: Some(StoredTime {
-                trusted: self.trusted,
-                newest,
-            }),
+            time: StoredTime {
+                highest: newest,
+                ..StoredTime::default()
+            },
             stamps: self.stores_stamps.then_some(stored_stamps),
+            ..StoredState::default()
         }
     }
 

@@ -102,6 +102,7 @@ fn label(u: &mut Unstructured<'_>) -> Result<Label> {
         seq: u.int_in_range(1..=255)?,
         ts: time(u)?,
         sent: None,
+        date: None,
     })
 }
 

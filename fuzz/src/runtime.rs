@@ -194,7 +194,7 @@ impl Runtime {
 
     /// A connection is lost.
     pub fn lose(&mut self, conn: ConnId) {
-        // A step first closes the sessions whose keys have expired (A6.1), or corrects dates. Until then, the node
+        // A step first closes the sessions whose keys have expired (A6.1). Until then, the node
         // does not know about the loss.
         if !self.node.has_rules() && !self.archive.is_enabled {
             self.conns.remove(&conn);

@@ -5,13 +5,11 @@ use alloc::vec::Vec;
 
 use crate::Arc;
 use crate::access::ReservedName;
-use crate::api::limits::AHEAD_MAX;
-use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Now, Record, micros};
+use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Record, micros};
 use crate::wire::header;
 
 pub(crate) mod accept;
 pub(crate) mod channels;
-mod dates;
 mod eviction;
 pub(crate) mod ext;
 mod history;
@@ -19,7 +17,6 @@ mod members;
 mod version_vector;
 mod waiting;
 
-pub use dates::{DateCorrection, Scope};
 use eviction::{NameGroup, Weight};
 use ext::archive::ArchiveState;
 pub(crate) use ext::archive::Refill;
@@ -47,9 +44,9 @@ pub(crate) struct Channel {
     pub(crate) history: History,
     /// The last sequence number that this node assigned on the channel.
     pub(crate) seq: u64,
-    /// The latest time stamp assigned or received: the last activity.
+    /// The highest position assigned or received: the last activity.
     pub(crate) last_ts: u64,
-    /// The latest time stamp that this node assigned.
+    /// The highest position that this node assigned.
     pub(crate) own_ts: u64,
     /// What other nodes accepted and this node has received (S1.1).
     pub(crate) versions: VersionVector,
@@ -133,13 +130,17 @@ impl Config {
 }
 
 impl Channel {
-    /// The time from which the expiry of an unused channel is counted (L1.3, Y3.4).
+    /// The position from which the expiry of an unused channel is counted (L1.3, Y3.4).
     pub(crate) fn expires_from(&self) -> u64 {
+        let own = self.last_ts.saturating_add(self.extra_time());
+        own.max(self.archive.renewed_at)
+    }
+
+    /// How much longer than other channels it lasts, in microseconds.
+    pub(crate) fn extra_time(&self) -> u64 {
         match self.is_personal {
-            true => self
-                .last_ts
-                .saturating_add(micros(ReservedName::PERSONAL_EXTRA_TIME)),
-            false => self.last_ts.max(self.archive.renewed_at),
+            true => micros(ReservedName::PERSONAL_EXTRA_TIME),
+            false => 0,
         }
     }
 
@@ -154,17 +155,6 @@ impl Channel {
             return self.waiting.cost() + self.history.cost();
         }
         self.fixed_cost() + self.versions.cost() + self.waiting.cost() + self.history.cost()
-    }
-
-    /// The lower bound for the next time stamp. It respects what this node assigned before it
-    /// deleted the channel, unless the wall clock was set back so far that other nodes would reject
-    /// the result (S2.3).
-    pub(crate) fn last_timestamp(&self, now: Now) -> u64 {
-        if self.own_ts <= now.unix.saturating_add(AHEAD_MAX) {
-            self.last_ts.max(self.own_ts)
-        } else {
-            self.last_ts
-        }
     }
 
     /// Whether it has members, subscriptions or holds on this node.

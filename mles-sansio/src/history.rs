@@ -81,7 +81,6 @@ use crate::api::{ConnId, EntryId, Name, NodeId, Record};
 use crate::publish::{Caller, Rejection};
 
 mod answer;
-pub(crate) mod calendar;
 mod deletion;
 mod fetch;
 pub(crate) mod log;
@@ -108,11 +107,10 @@ pub use stored::{Restored, StoredState};
 pub use {
     crate::wire::{history_frame as wire, replay::GAP_NOTICE},
     answer::feed::answer_feed,
-    calendar::{DoubtedDates, TrustedTime},
     fetch::{FETCH_BYTES, Survey},
     repair::{Copies, Merge, RepairStatus, Tombstone, answer_names},
     stamps::StoredStamps,
-    stored::StoredTime,
+    stored::{StoredTime, TimeNote},
 };
 
 /// The server in the id of a hole whose messages are unknown.
@@ -197,12 +195,6 @@ pub enum Input {
     Fetched(Box<Fetched>),
     /// The amount of data that waits for the archive has changed.
     Backlog(Backlog),
-    /// The operator confirms that the clock is right. Dates that are far ahead of it are corrected.
-    #[doc(hidden)]
-    TrustClock {
-        /// The latest archived date that is not ahead of the clock, or 0. Corrected dates follow it.
-        floor: u64,
-    },
     /// The answer to [`Output::Commit`].
     Committed {
         /// That of the request.
@@ -249,10 +241,6 @@ pub enum Output {
         /// False if the messages are from before this node had the channel, which is no failure.
         was_followed: bool,
     },
-    /// A correction of dates may have hidden messages of any channel from readers (V8.3). Store
-    /// this for [`StoredState::general_losses`].
-    #[doc(hidden)]
-    GeneralLoss(Box<GeneralLoss>),
     /// Read from the archive, and answer once with [`Input::Fetched`].
     Fetch(Box<Fetch>),
     /// The answer to [`Input::Delete`]. It comes in the same step, after [`Deleted`](Self::Deleted).
@@ -267,9 +255,6 @@ pub enum Output {
     Unpause(ConnId),
     /// Wait until the archive has committed the messages of a channel, and answer once with [`Input::Committed`].
     Commit(Box<Commit>),
-    /// Store this for [`StoredTime::trusted`].
-    #[doc(hidden)]
-    TrustedTime(Box<TrustedTime>),
     /// This replica has no keys, but its upstream has, so it admits no clients any more. Never serve
     /// the store without keys.
     #[doc(hidden)]
@@ -404,11 +389,10 @@ pub struct Window {
     pub(crate) own_server: u64,
     /// No message of this run is older.
     pub(crate) run_start: u64,
-    /// Messages before this time are hidden from the caller (V4.5).
+    /// Messages before this position are hidden from the caller (V4.5).
     pub from: u64,
-    /// Whether `from` is so late only because the clock is in doubt (V8.3). The caller may get the
-    /// hidden messages later.
-    pub awaits_clock: bool,
-    /// Messages before this time have expired (V4.2).
+    /// The same with the limit on dates.
+    pub(crate) floor: crate::access::Floor,
+    /// Messages before this position have expired (V4.2).
     pub expired_before: u64,
 }

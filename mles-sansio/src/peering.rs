@@ -31,6 +31,8 @@ pub use crate::wire::{link_frame as wire, prefix_frame as prefixes};
 use dialer::{Dialer, Situation};
 pub(crate) use links::Effect;
 use links::Links;
+#[doc(hidden)]
+pub use links::PeerClock;
 use links::link::Link;
 use wire::LinkFrame;
 
@@ -135,6 +137,7 @@ impl Peering {
             LinkFrame::Message(_) => link.node_id,
             LinkFrame::Handshake(handshake) => handshake.uid,
             LinkFrame::Path { uid, .. }
+            | LinkFrame::Counter { uid, .. }
             | LinkFrame::Join { uid, .. }
             | LinkFrame::Done { uid, .. }
             | LinkFrame::Leave { uid, .. } => *uid,
@@ -146,6 +149,9 @@ impl Peering {
             LinkFrame::Message(label) => link.awaited_payload = Some(label),
             LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
+            LinkFrame::Counter { counter, ts, .. } => {
+                self.links.handle_counter(cx, conn, counter, ts)?
+            }
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
             LinkFrame::Join {

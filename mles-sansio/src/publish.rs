@@ -22,7 +22,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use core::num::NonZeroU64;
 
-use crate::access::{Denial, Refusal, Rights, Rules};
+use crate::access::{Denial, Floor, Refusal, Rights, Rules};
 use crate::api::{EntryId, Key, Name, Sent, Source};
 use crate::control::buckets::Terms;
 use crate::feed::{List, Scope};
@@ -111,8 +111,9 @@ pub struct Identity {
     pub who: Option<Name>,
     /// Whether it may delete the messages of others (V3.2).
     pub may_moderate: bool,
-    /// It may not read older messages (V4.5).
+    /// It may not read the messages before this position (V4.5).
     pub from: u64,
+    pub(crate) from_date: u64,
     pub(crate) terms: Terms,
 }
 
@@ -122,8 +123,10 @@ pub struct Identity {
 pub struct Published {
     /// The id of its entry.
     pub id: EntryId,
-    /// The time of its entry, in microseconds since 1970.
+    /// The position of its entry.
     pub ts: u64,
+    /// The date of its entry, in microseconds since 1970.
+    pub date: u64,
     /// Where a feed resumes after it.
     pub cursor: crate::feed::Cursor,
     /// Whether the window has it. It may be too large for that (M3.7, M3.8).
@@ -142,6 +145,13 @@ pub enum Rejection {
 }
 
 impl Identity {
+    pub(crate) fn floor(&self) -> Floor {
+        Floor {
+            position: self.from,
+            date: self.from_date,
+        }
+    }
+
     /// The node itself, as the sender of a message.
     pub(crate) fn of_node(uid: Name) -> Self {
         Self {
@@ -150,6 +160,7 @@ impl Identity {
             who: None,
             may_moderate: false,
             from: 0,
+            from_date: 0,
             terms: Terms::default(),
         }
     }
@@ -204,6 +215,7 @@ impl Caller {
             who: None,
             may_moderate: false,
             from: 0,
+            from_date: 0,
             terms: Terms::default(),
         })
     }
@@ -246,6 +258,7 @@ impl Caller {
                     who: Some(grant.who),
                     may_moderate: grant.may_moderate,
                     from: grant.from,
+                    from_date: grant.from_date,
                     terms: grant.terms,
                 });
             }
@@ -295,6 +308,7 @@ impl Caller {
             who: Some(grant.who),
             may_moderate: false,
             from: 0,
+            from_date: 0,
             terms: grant.terms,
         };
         Ok((identity, scope))

@@ -11,7 +11,6 @@ use mles_sansio::access::{Channels, Denial, Rights, Rules};
 use mles_sansio::control::{Quota, SendRate};
 use mles_sansio::history::{
     self, Deletion, Fetch, Fetched, MemoryRows, Progress, Retention, Retentions, StoredState,
-    StoredTime,
 };
 use mles_sansio::silence::Expectations;
 use mles_sansio::{Config, ConnId, Event, Frame, Input, Output, PeerId, Role, Seed, push};
@@ -32,14 +31,13 @@ enum Feature {
     Reports,
     Feeds,
     Repair,
-    Clock,
     Dialing,
 }
 
 use Feature::*;
 
-const OPTIONAL: [Feature; 10] = [
-    Keys, Store, Push, Rates, Silence, History, Reports, Feeds, Repair, Clock,
+const OPTIONAL: [Feature; 9] = [
+    Keys, Store, Push, Rates, Silence, History, Reports, Feeds, Repair,
 ];
 
 const CHANNELS: [&str; 4] = ["room", "shed.*", "room,hall", "_0MiN_3AFxaWxFgmdloFPA"];
@@ -74,12 +72,10 @@ fn features_of(output: &Output) -> &'static [Feature] {
         | Output::Notice(_) => &[],
         Output::Admitted { .. } => &[Keys],
         Output::Store { .. } => &[Store, History],
-        Output::CorrectDates(_) => &[Store, History],
         Output::Push(_) => &[Push],
         Output::Control(_) => &[Rates],
         Output::Silence(_) => &[Silence],
         Output::History(history::Output::Commit(_)) => &[Reports],
-        Output::History(history::Output::TrustedTime(_)) => &[Clock],
         Output::History(history::Output::Copy(_)) => &[Repair],
         Output::History(history::Output::Fetch(fetch)) if fetch.is_for_names() => &[Repair],
         Output::History(history::Output::Fetch(fetch)) if fetch.is_for_feed() => &[Feeds],
@@ -114,7 +110,7 @@ fn configure(config: &mut Config, features: &BTreeSet<Feature>) {
 /// The input that a feature needs besides its settings and its stored state.
 fn enabling(feature: Feature) -> Option<Input> {
     Some(match feature {
-        Store | Rates | Silence | History | Reports | Feeds | Repair | Clock => return None,
+        Store | Rates | Silence | History | Reports | Feeds | Repair => return None,
         Keys => Input::SetRules(Arc::new(Rules::new(vec![inputs::rule(
             "",
             Rights::ReadWrite,
@@ -167,7 +163,6 @@ struct Run {
     /// Both ends of the link have this id.
     link: u64,
     reached: BTreeSet<&'static [Feature]>,
-    has_corrected: bool,
 }
 
 impl Run {
@@ -200,14 +195,7 @@ impl Run {
                 .map(|input| (side, input)),
         );
         let mut world = World::seeded(config, &Seed([side as u8; 32]));
-        let time = features.contains(&Clock).then(StoredTime::default);
-        world.restore_state(
-            StoredState {
-                time,
-                ..StoredState::default()
-            },
-            [],
-        );
+        world.restore_state(StoredState::default(), []);
         self.sides.push(Runtime {
             world,
             features,
@@ -289,7 +277,6 @@ impl Run {
                     self.seed
                 );
                 self.reached.insert(needed);
-                self.has_corrected |= matches!(output, Output::CorrectDates(_));
                 self.execute(side, output);
             }
         }
@@ -357,7 +344,7 @@ impl Run {
 
 #[test]
 fn a_node_emits_only_the_outputs_of_its_features() {
-    let (mut reached, mut has_corrected) = (BTreeSet::new(), false);
+    let mut reached = BTreeSet::new();
     for seed in 0..128 {
         let mut run = Run {
             seed,
@@ -367,7 +354,6 @@ fn a_node_emits_only_the_outputs_of_its_features() {
         run.step(0, Event::Timeout);
         (0..80).for_each(|_| run.act());
         reached.append(&mut run.reached);
-        has_corrected |= run.has_corrected;
     }
     for feature in OPTIONAL {
         assert!(
@@ -377,7 +363,6 @@ fn a_node_emits_only_the_outputs_of_its_features() {
             "no run has used {feature:?}"
         );
     }
-    assert!(has_corrected, "no run has corrected a date");
 }
 
 /// Z1.3

@@ -421,8 +421,7 @@ impl<'a> Life<'a> {
                 } => self.archive.store(channel, record),
                 Output::History(output) => self.execute_history(output),
                 Output::Control(output) => self.execute_control(&output),
-                Output::CorrectDates(_)
-                | Output::Admitted { .. }
+                Output::Admitted { .. }
                 | Output::Push(_)
                 | Output::Silence(_)
                 | Output::Identified(_)

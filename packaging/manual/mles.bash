@@ -79,9 +79,6 @@ _mles() {
             mles,talk)
                 cmd="mles__subcmd__talk"
                 ;;
-            mles,trust-clock)
-                cmd="mles__subcmd__trust__subcmd__clock"
-                ;;
             mles,who)
                 cmd="mles__subcmd__who"
                 ;;
@@ -148,9 +145,6 @@ _mles() {
             mles__subcmd__help,talk)
                 cmd="mles__subcmd__help__subcmd__talk"
                 ;;
-            mles__subcmd__help,trust-clock)
-                cmd="mles__subcmd__help__subcmd__trust__subcmd__clock"
-                ;;
             mles__subcmd__help,who)
                 cmd="mles__subcmd__help__subcmd__who"
                 ;;
@@ -161,7 +155,7 @@ _mles() {
 
     case "${cmd}" in
         mles)
-            opts="-p -d -e -c -s -w -C -P -r -l -f -h -V --config --port --domains --tls-self-signed --keys --listen --tls-cert --tls-key --public-url --shared-key-file --key-file --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --archive-server --backup --replica --replicas --replica-invitation --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control --check-config --check-restart --help --version setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
+            opts="-p -d -e -c -s -w -C -P -r -l -f -h -V --config --port --domains --tls-self-signed --keys --listen --tls-cert --tls-key --public-url --shared-key-file --key-file --private-channels --email --cache --staging --acme-directory --acme-ca --acme-profile --acme-eab-kid --acme-eab-key-file --wwwroot --compression-cache --cors --web-header --proxy --redirect --redirect-port --listen-plain --trusted-proxy --limit --history-channel-bytes --history-bytes --history-file --keep --keep-bytes --archive-server --backup --replica --replicas --replica-invitation --max-message --outbox --replay-timeout --handshake-timeout --header-timeout --ping-interval --probe-timeout --stop-timeout --memory --max-sessions --max-pending-connections --filelimit --rate-limit --per-ip-limit --send-rate --threads --backbone --peer --peers-file --peers-url --peers-url-interval --peer-key-file --open-peering --peer-ca --peer-fingerprint --bridge --push-service --ntfy --expect --alarm-channel --log-format --problem-channel --metrics --control --check-config --check-restart --help --version setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 1 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -683,7 +677,7 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help)
-            opts="setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history trust-clock help"
+            opts="setup serve status restart invite keys grant revoke talk pub sub secret who channels messages kick erase backup restore replica history help"
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
                 return 0
@@ -977,20 +971,6 @@ _mles() {
             return 0
             ;;
         mles__subcmd__help__subcmd__talk)
-            opts=""
-            if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
-                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
-                return 0
-            fi
-            case "${prev}" in
-                *)
-                    COMPREPLY=()
-                    ;;
-            esac
-            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
-            return 0
-            ;;
-        mles__subcmd__help__subcmd__trust__subcmd__clock)
             opts=""
             if [[ ${cur} == -* || ${COMP_CWORD} -eq 3 ]] ; then
                 COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
@@ -1984,36 +1964,6 @@ _mles() {
                     return 0
                     ;;
                 -u)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                *)
-                    COMPREPLY=()
-                    ;;
-            esac
-            COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
-            return 0
-            ;;
-        mles__subcmd__trust__subcmd__clock)
-            opts="-y -p --yes --json --config --port --control"
-            if [[ ${cur} == -* || ${COMP_CWORD} -eq 2 ]] ; then
-                COMPREPLY=( $(compgen -W "${opts}" -- "${cur}") )
-                return 0
-            fi
-            case "${prev}" in
-                --config)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --port)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                -p)
-                    COMPREPLY=($(compgen -f "${cur}"))
-                    return 0
-                    ;;
-                --control)
                     COMPREPLY=($(compgen -f "${cur}"))
                     return 0
                     ;;

@@ -250,7 +250,9 @@ function markReadingsAsRead({ conversation }, samples) {
   const { timeline, reading, messages } = conversation;
   const entries = timeline.entries.slice(reading.firstUnreadIndex);
   const hasHole = entries.some(({ isDetached }) => isDetached);
-  if (hasHole && !samples.hasOnlyReadingsAfter((reading.mark?.order ?? 0) / 1000)) return;
+  // The mark is a position, and the samples have dates.
+  const lead = entries.reduce((most, { ts, date = ts }) => Math.max(most, ts - date), 0);
+  if (hasHole && !samples.hasOnlyReadingsAfter(((reading.mark?.order ?? 0) - lead) / 1000)) return;
 
   const other = entries.findIndex(
     (entry) =>

@@ -37,7 +37,7 @@ const textOf = (entry) => ({
   id: entry.id,
   serverId: serverIdOf(entry),
   uid: entry.uid,
-  time: entry.ts === 0 ? (entry.time ?? NaN) : entry.ts / 1000,
+  time: entry.ts === 0 ? (entry.time ?? NaN) : (entry.date ?? entry.ts) / 1000,
   data: entry.data,
   followsGap: entry.gap !== undefined,
 });

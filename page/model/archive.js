@@ -74,11 +74,8 @@ export class ArchiveError extends Error {
 /** @param {unknown} error */
 export const isGone = (error) => error instanceof ArchiveError && [404, 410].includes(error.status);
 
-/** @param {number} ts In microseconds. */
-function formatTime(ts) {
-  const micros = String(ts % 1000).padStart(3, '0');
-  return new Date(Math.floor(ts / 1000)).toISOString().replace('Z', `${micros}Z`);
-}
+/** @param {number} position Selects the messages before it, like the `next` of a page. */
+const cursorAt = (position) => `${position}-000000000000.1`;
 
 /** @param {string} time In RFC 3339 format. */
 function parseTime(time) {
@@ -153,14 +150,14 @@ export class Archive {
     } catch (error) {
       if (!isGone(error)) throw error;
     }
-    return this.before(formatTime(entry.ts));
+    return this.before(cursorAt(entry.ts));
   }
 
   /**
    * Returns a page that continues after a message without a hole. The server only pages backwards,
-   * so this looks for a time whose page reaches back to the message.
+   * so this looks for a position whose page reaches back to the message.
    *
-   * @param {{ ts: number, id?: string }} from The server's time and ID of the message.
+   * @param {{ ts: number, id?: string }} from The position and the ID of the message.
    * @param {Entry} until A later entry.
    * @param {number} span A guess at the microseconds that half a page covers.
    * @returns {Promise<Page & { reachesEnd: boolean }>} `reachesEnd`: `until` follows the page.
@@ -184,7 +181,7 @@ export class Archive {
       const isLast = time >= high || high - low <= 1;
       /** @type {Page} */
       let page;
-      if (!isLast) page = await this.before(formatTime(time));
+      if (!isLast) page = await this.before(cursorAt(time));
       else if (late === null) page = await this.beforeEntry(until);
       else page = await this.before(late.next ?? '');
       if (!reaches(page)) {
@@ -319,8 +316,9 @@ export class Archive {
    * @param {any} line A line of a page (Q5.1).
    * @returns {Promise<Entry | null>} Null if the message cannot be decrypted.
    */
-  async #entryOf({ id, time, uid, kind, payload, base64, size, expired, gap, sent }) {
-    const envelope = { id, ts: parseTime(time), ...(typeof sent === 'string' && { sent }) };
+  async #entryOf({ id, time, position, uid, kind, payload, base64, size, expired, gap, sent }) {
+    const further = { ...(position && { position }), ...(typeof sent === 'string' && { sent }) };
+    const envelope = { id, ts: parseTime(time), ...further };
     if (typeof id !== 'string' || typeof uid !== 'string' || Number.isNaN(envelope.ts)) {
       throw new TypeError('The line is malformed.');
     }

@@ -289,7 +289,7 @@ export class Conversation {
   rename(entry, id, envelope) {
     this.#changes()?.removedIds.push(entry.id);
     this.timeline.rename(entry, id);
-    Object.assign(entry, splitId(envelope.id), { ts: envelope.ts });
+    Object.assign(entry, splitId(envelope.id), { ts: envelope.position ?? envelope.ts });
     this.save([entry]);
     this.changed();
   }

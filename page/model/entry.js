@@ -19,7 +19,8 @@ import { updateOf } from './sequence.js';
  * @property {string} id The ID that replies refer to.
  * @property {string} server The first part of the server's ID. Empty without an envelope.
  * @property {number} number The second part of the server's ID.
- * @property {number} ts The server's time in microseconds, or 0 without an envelope.
+ * @property {number} ts Its position in the history, or 0 without an envelope.
+ * @property {number} [date] The server's time in microseconds, if that is not `ts`.
  * @property {number} order Equal to `ts`, unless the entry arrived after a later one.
  * @property {number | null} time The time to show, in milliseconds.
  * @property {string | undefined} uid
@@ -130,7 +131,7 @@ export const sizeOf = (data) =>
  * @returns {Entry}
  */
 export function newEntry({ id, envelope, uid, time = null, data = null, size, kind, expired }) {
-  const ts = envelope?.ts ?? 0;
+  const ts = envelope?.position ?? envelope?.ts ?? 0;
   /** @type {Entry} */
   const entry = {
     id: id ?? `local-${(localCount += 1)}`,
@@ -144,6 +145,7 @@ export function newEntry({ id, envelope, uid, time = null, data = null, size, ki
     kind: kind ?? 'binary',
     hole: false,
   };
+  if (envelope?.position !== undefined) entry.date = envelope.ts;
   if (envelope?.sent !== undefined) entry.sent = envelope.sent;
   if (expired) entry.payloadState = 'gone';
   if (data !== null) setPayload(entry, data);

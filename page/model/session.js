@@ -252,9 +252,9 @@ export class Session {
    *
    * @param {Entry} entry
    */
-  #noteTime({ time, ts, claim }) {
+  #noteTime({ time, ts, date = ts, claim }) {
     if (claim !== undefined) return;
-    const plausible = Math.min(time ?? -Infinity, ts === 0 ? Date.now() : ts / 1000);
+    const plausible = Math.min(time ?? -Infinity, ts === 0 ? Date.now() : date / 1000);
     this.#newestTime.now = Math.max(this.#newestTime.now, plausible);
   }
 

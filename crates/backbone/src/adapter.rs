@@ -40,6 +40,9 @@ pub struct Adapter {
     // Extensions
     /// Whether both handshakes have `"history":1`. Any other node only gets no deleted messages.
     is_history_agreed: bool,
+    /// The counter and the clock that the node has last shared. The engine's clock decides nothing then.
+    counter: Option<u64>,
+    node_clock: u64,
     /// Present if both handshakes have `"prefixes":true`.
     names: Option<Names>,
     log: Log,
@@ -76,6 +79,8 @@ impl Adapter {
             checked: None,
             closed: false,
             is_history_agreed: false,
+            counter: None,
+            node_clock: 0,
             names: None,
             log: Log::default(),
             deletions: None,
@@ -104,7 +109,13 @@ impl Adapter {
                 count,
                 entry,
                 sent,
-            } => Vec::from_iter(self.handle_published(channel, count, &entry, sent)),
+                date,
+            } => Vec::from_iter(self.handle_published(channel, count, &entry, (sent, date))),
+            Event::Counter(counter) => vec![send(&LinkFrame::Counter {
+                uid: self.opening.backbone,
+                counter,
+                ts: self.node_clock,
+            })],
             Event::Checked {
                 counts,
                 reports,
@@ -138,6 +149,10 @@ impl Adapter {
             (None, Some(node)) if self.is_history_agreed => {
                 self.handle_history_frame(node.id, &frame)
             }
+            (Some(LinkFrame::Counter { counter, ts, .. }), Some(_)) if self.counter.is_some() => {
+                self.node_clock = ts;
+                vec![Action::ShareCounter(counter)]
+            }
             (parsed, Some(_)) => {
                 let mut actions = self.handle_digest(None);
                 actions.extend(self.handle_header(parsed));
@@ -151,6 +166,11 @@ impl Adapter {
         self.is_history_agreed = support >= Support::History && handshake.offers.history;
         let has_names =
             self.is_history_agreed && support >= Support::Names && handshake.offers.prefixes;
+        self.counter = handshake
+            .offers
+            .counter
+            .filter(|_| support >= Support::Names);
+        self.node_clock = handshake.ts;
         self.names = has_names.then(|| Names::new(self.opening.backbone));
 
         let reply = send(&LinkFrame::Handshake(self.own_handshake()));
@@ -163,7 +183,8 @@ impl Adapter {
         });
         // The engine answers in order, so the log arrives before any channel does.
         let read_log = (support >= Support::History).then_some(Action::ReadDeletions);
-        [reply].into_iter().chain(read_log).collect()
+        let share = self.counter.map(Action::ShareCounter);
+        [reply].into_iter().chain(read_log).chain(share).collect()
     }
 
     /// Handles a frame of an open link that is not a payload. `None` stands for an invalid frame.
@@ -200,12 +221,13 @@ impl Adapter {
             channel: CHANNEL.into(),
             auth: Some(auth::link_auth(&uid, CHANNEL, key, opening.nonces)),
             path: Vec::new(),
-            ts: opening.clock,
+            ts: self.counter.map_or(opening.clock, |_| self.node_clock),
             max: opening.max_payload,
             probe: false,
             offers: Offers {
                 history: self.is_history_agreed,
                 prefixes: self.names.is_some(),
+                counter: self.counter,
                 ..Offers::default()
             },
         }
@@ -219,6 +241,7 @@ impl Adapter {
             origin,
             seq,
             ts,
+            date,
             sent,
         } = label;
         let entry = Entry {
@@ -235,6 +258,7 @@ impl Adapter {
             channel,
             entry,
             sent,
+            date,
         })
     }
 
@@ -281,7 +305,11 @@ impl Adapter {
         }
         for entry in &snapshot.entries {
             let sent = snapshot.sent.get(&entry.id()).copied();
-            actions.extend(self.forward(&channel, entry, sent));
+            actions.extend(self.forward(
+                &channel,
+                entry,
+                (sent, snapshot.dates.get(&entry.id()).copied()),
+            ));
         }
         actions.push(send(&LinkFrame::Done { uid, channel }));
         actions.extend(erase);
@@ -293,7 +321,7 @@ impl Adapter {
         channel: Name,
         count: u64,
         entry: &Entry,
-        sent: Option<Sent>,
+        extras: Extras,
     ) -> Option<Action> {
         if let Some(Joined::Live { count: known, .. }) = self.channels.get_mut(&channel) {
             *known += 1;
@@ -309,13 +337,13 @@ impl Adapter {
         let node = self.node.filter(|_| self.is_live(&channel))?;
         match losses::too_large(node, &channel, entry) {
             Some(loss) => self.send_history(&HistoryFrame::Lost(vec![loss])),
-            None => self.forward(&channel, entry, sent),
+            None => self.forward(&channel, entry, extras),
         }
     }
 
     /// Sends a message to the node, unless the node accepted it itself, or does not take one of its
     /// size (F1.5).
-    fn forward(&self, channel: &Name, entry: &Entry, sent: Option<Sent>) -> Option<Action> {
+    fn forward(&self, channel: &Name, entry: &Entry, (sent, date): Extras) -> Option<Action> {
         let node = self.node?;
         if entry.origin == node.id || entry.frame.payload.len() as u64 > node.max_payload {
             return None;
@@ -326,6 +354,7 @@ impl Adapter {
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
+            date,
             sent,
         };
         let frames = Frames::Pair(label.compose(), entry.frame.clone());
@@ -362,6 +391,9 @@ impl Adapter {
         matches!(self.channels.get(channel), Some(Joined::Live { .. }))
     }
 }
+
+/// The sender's number and the date of an entry, if it has them.
+type Extras = (Option<Sent>, Option<std::num::NonZeroU64>);
 
 fn send(frame: &LinkFrame) -> Action {
     Action::Send(frame.compose().into())

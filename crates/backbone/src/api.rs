@@ -1,6 +1,7 @@
 //! The interface between adapter and runtime.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 
 use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::{CloseReason, Entry, EntryId, Frames, Key, Name, NodeId, Nonces, Sent};
@@ -17,8 +18,8 @@ pub struct Opening {
     pub peer_key: Option<Key>,
     /// The nonces of the connection that the node sees.
     pub nonces: Nonces,
-    /// The engine's clock, in microseconds since 1970. A node whose own clock differs by more than
-    /// ten minutes refuses the link (O1.7).
+    /// The engine's clock, in microseconds since 1970. A node that shares no counter refuses the link
+    /// if its own clock differs by more than ten minutes (O1.7).
     pub clock: u64,
     /// The largest payload that the engine takes, in bytes.
     pub max_payload: u64,
@@ -72,6 +73,8 @@ pub enum Event {
         entry: Entry,
         /// The number that the sender has for the message (E3.6).
         sent: Option<Sent>,
+        /// Its date, if that is not its `ts` (V8.2).
+        date: Option<NonZeroU64>,
     },
     /// The engine answered [`Action::ReadDeletions`].
     Deletions {
@@ -105,6 +108,8 @@ pub enum Event {
     },
     /// A channel has a new entry.
     Active(Name),
+    /// The engine answered [`Action::ShareCounter`] with the highest counter of all servers.
+    Counter(u64),
     /// The connection to the engine ended, or can't be relied on.
     Lost,
 }
@@ -118,6 +123,8 @@ pub struct Snapshot {
     pub entries: Vec<Entry>,
     /// The numbers that the senders have for these entries.
     pub sent: SentById,
+    /// The dates that differ from the `ts` of their entries (V8.2).
+    pub dates: BTreeMap<EntryId, NonZeroU64>,
     /// The number of messages ever added.
     pub count: u64,
 }
@@ -168,6 +175,8 @@ pub enum Action {
         entry: Entry,
         /// The number that the sender has for the message (E3.6).
         sent: Option<Sent>,
+        /// Its date, if that is not its `ts` (V8.2).
+        date: Option<NonZeroU64>,
         /// Whether it announces its sender (J3.8).
         announces: bool,
     },
@@ -203,4 +212,6 @@ pub enum Action {
     },
     /// End the subscription to [`Event::Active`].
     IgnoreChannels,
+    /// Raise the stored counter to this value, and answer with [`Event::Counter`] (G2.11).
+    ShareCounter(u64),
 }

@@ -83,6 +83,7 @@ fn published(count: u64, entry: Entry) -> Event {
         count,
         entry,
         sent: None,
+        date: None,
     }
 }
 
@@ -160,6 +161,7 @@ fn messages_go_both_ways() {
         seq: 5,
         ts: 5,
         sent: None,
+        date: None,
     });
     assert_eq!(adapter.handle(Event::Frame(label.compose())), []);
     let entry = entry(NODE, 5, "five");
@@ -169,6 +171,7 @@ fn messages_go_both_ways() {
         entry: entry.clone(),
         announces,
         sent: None,
+        date: None,
     };
     assert_eq!(adapter.handle(Event::Frame(entry.frame)), [add]);
 }

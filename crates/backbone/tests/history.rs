@@ -53,6 +53,7 @@ fn describe(action: &Action) -> String {
         | Action::Read { .. }
         | Action::Check { .. }
         | Action::ListChannels { .. }
+        | Action::ShareCounter(_)
         | Action::IgnoreChannels => first_word(action),
     }
 }
@@ -132,6 +133,7 @@ fn published(count: u64, entry: Entry) -> Event {
         count,
         entry,
         sent: None,
+        date: None,
     }
 }
 
@@ -283,6 +285,7 @@ fn a_deleted_message_passes_in_neither_direction() {
             seq,
             ts: 1,
             sent: None,
+            date: None,
         };
         step(&mut adapter, Event::Frame(label.compose()));
         // F1.3: a payload is never a frame of the link.

@@ -1,7 +1,6 @@
 //! The output of the commands for a running server. The server may have fewer privileges than the command, so all text
 //! from it is escaped.
 
-pub(crate) mod clock;
 mod copies;
 pub(crate) mod lists;
 pub(crate) mod output;

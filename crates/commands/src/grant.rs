@@ -132,6 +132,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
             labels,
             line: given.line,
             from: from.transpose().map_err(error)?,
+            after: None,
             may_list: given.list,
             channels,
         },
@@ -143,9 +144,9 @@ pub(super) fn load(args: Arguments, env: Env<'_>, now: Timestamp) -> Result<Gran
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     let start = Timestamp::now();
     let mut command = load(args, env, start)?;
-    if let Some(from) = &mut command.grant.from {
-        *from = invite::from::settle(*from, start, &command.server)?;
-    }
+    let from = &mut command.grant.from;
+    command.grant.after =
+        invite::from::take_position(from, start, &command.server, &command.settings)?;
 
     let unchanged = |why| format!("'{}' is unchanged: {why}", command.file.path.display());
     let mut file = LockedFile::open(&command.file.path)?;

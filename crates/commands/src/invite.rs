@@ -128,12 +128,11 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<InviteCommand, Exit>
     let server = (settings.file.as_ref())
         .and_then(|file| running_server(&settings, &file.canonicalize().ok()?, env));
     let location = given.server.choose_by(given.config.clone(), &settings, env);
-    if let Some(from) = &mut rule.from {
-        *from = from::settle(*from, now, &location).map_err(|why| Exit {
-            code: 1,
-            ..mistake(why)
-        })?;
-    }
+    let position = from::take_position(&mut rule.from, now, &location, &settings);
+    rule.after = position.map_err(|why| Exit {
+        code: 1,
+        ..mistake(why)
+    })?;
 
     let advice = "To hide older messages from a key, create the key with --from now.";
     let reach = reach::describe(&rule, reach::known(&settings), time::micros(now), advice)

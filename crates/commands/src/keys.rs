@@ -51,6 +51,8 @@ struct Row<'a> {
     /// The last valid day, in UTC.
     expires: Option<String>,
     from: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    after: Option<u64>,
 }
 
 pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
@@ -109,7 +111,8 @@ fn row(line: usize, rule: &Rule, now: u64) -> Row<'_> {
             .end
             .filter(|end| *end > 0)
             .map(|end| last_day(end).to_string()),
-        from: rule.from.map(|from| write_from(from).to_string()),
+        from: rule.from.map(write_from),
+        after: rule.after,
     }
 }
 
@@ -120,6 +123,10 @@ fn cells(row: &Row<'_>) -> [String; 6] {
         (state, None) => state.to_owned(),
     };
     state.extend(row.from.as_ref().map(|from| format!(", reads from {from}")));
+    state.extend(
+        row.after
+            .map(|_| ", reads from its invitation on".to_owned()),
+    );
     state.extend((!row.has_key).then_some(", needs no key"));
 
     [

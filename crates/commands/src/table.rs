@@ -15,7 +15,7 @@ use mles_server::run::program::quit;
 use crate::shared::{Arguments, Failure, arguments};
 use crate::{
     backup, channels, erase, grant, history, invite, keys, kick, messages, publish, replica,
-    restart, restore, revoke, secret, serve, setup, status, subscribe, talk, trust_clock, who,
+    restart, restore, revoke, secret, serve, setup, status, subscribe, talk, who,
 };
 
 /// The commands under their headings, in the order of the help.
@@ -64,7 +64,6 @@ pub(crate) const COMMANDS: &[(&str, &[Row])] = &[
             row::<restore::Options>("restore", restore::run),
             row::<replica::Options>("replica", replica::run).editing(),
             row::<history::History>("history", history::run),
-            row::<trust_clock::TrustClock>("trust-clock", trust_clock::run),
         ],
     ),
 ];

@@ -8,6 +8,7 @@
 //! |---|---|---|
 //! | `d` | deletion | its JSON, as a string |
 //! | `r` | record | see below |
+//! | `t` | the date of the previous record, if it differs from the time stamp | 8 bytes |
 //! | `l` | loss | origin (16 bytes), sequence number and time stamp (8 each), channel as a string |
 //! | `g` | loss of all channels | the same without the channel |
 //! | `f` | the run has ended, so no message follows | none |
@@ -82,6 +83,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Saved> {
         match letter {
             b'd' => saved.deletions.push(Deletion::parse(reader.text()?)?),
             b'r' => saved.records.push(reader.record()?),
+            b't' => saved.records.last_mut()?.1.other_date = NonZeroU64::new(reader.number()?),
             b'l' => {
                 let (origin, seq, ts) = reader.place()?;
                 let channel = reader.text()?.into();
@@ -112,6 +114,11 @@ impl Writer {
         self.0.push(if *kind == Kind::Text { TEXT } else { BINARY });
         for content in [channel.as_bytes(), record.uid.as_bytes(), payload] {
             self.string(content);
+        }
+
+        if let Some(date) = record.other_date {
+            self.0.push(b't');
+            self.0.extend(date.get().to_be_bytes());
         }
     }
 
@@ -157,6 +164,7 @@ impl<'a> Reader<'a> {
                 entry,
                 sent,
                 stamp: 0,
+                other_date: None,
             },
         ))
     }

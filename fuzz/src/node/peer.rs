@@ -76,6 +76,7 @@ impl Message {
             seq: self.id().number,
             ts: self.ts(),
             sent: None,
+            date: None,
         };
         vec![label.compose(), Frame::binary(vec![0; size])]
     }

@@ -84,7 +84,6 @@ enum ServerStep {
     Erase {
         message: u8,
     },
-    TrustClock,
     Repair,
     /// The store fails, and the server announces that problem.
     RepairLater,
@@ -311,7 +310,6 @@ impl ServerStep {
                     )));
                 }
             }
-            Self::TrustClock => runtime.handle(history::Input::TrustClock { floor: 0 }),
             Self::Repair => {
                 runtime.handle(history::Input::Repair);
                 runtime.handle(history::Input::Offer(NAMES[0].into()));

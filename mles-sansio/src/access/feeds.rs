@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{Channels, Denial, Grant, Refusal, Rights, Rule, Rules};
+use super::{Channels, Denial, Floor, Grant, Refusal, Rights, Rule, Rules};
 use crate::api::{Key, Name};
 use crate::control::buckets::Terms;
 use crate::feed::{List, Scope};
@@ -23,7 +23,7 @@ impl Rules {
             let is_current = !rule.is_expired(unix) && allows_uid(rule);
             rule.may_list && rule.rights.may_read() && is_current // Z1.3
         };
-        let mut parts: Vec<(Channels, u64)> = Vec::new();
+        let mut parts: Vec<(Channels, Floor)> = Vec::new();
         let mut sources: Vec<(Name, Option<u64>)> = Vec::new();
         for pattern in list.patterns() {
             let before = parts.len();
@@ -33,14 +33,14 @@ impl Rules {
                 if !grant.rights.may_read() {
                     return Err(Refusal::new(Denial::WriteOnly, Some(grant.who)));
                 }
-                parts.push((pattern.clone(), grant.from));
+                parts.push((pattern.clone(), grant.floor()));
                 sources.push((grant.who, grant.end));
                 continue;
             }
             for rule in own.iter().chain(self.open()).filter(may_list) {
                 let shared = rule.channels.iter().filter_map(|it| overlap(pattern, it));
                 let known = parts.len();
-                parts.extend(shared.map(|it| (it.clone(), self.start_of(rule))));
+                parts.extend(shared.map(|it| (it.clone(), self.upgrade.floor_of(rule))));
                 sources.extend((parts.len() > known).then(|| (rule.who.clone(), rule.end)));
             }
             if parts.len() == before {
@@ -57,6 +57,7 @@ impl Rules {
             end: sources.iter().filter_map(|(_, end)| *end).min(),
             may_moderate: false,
             from: 0,
+            from_date: 0,
             terms: Terms::default(),
         };
         Ok((grant, Scope::new(parts)))

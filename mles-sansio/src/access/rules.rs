@@ -7,10 +7,9 @@ use core::ops::Range;
 use core::time::Duration;
 
 use super::names::BoundNames;
-use super::{Channels, Denial, Grant, Refusal, ReservedName, Rights, Rule};
+use super::{Channels, Denial, Floor, Grant, Refusal, ReservedName, Rights, Rule, Upgrade};
 use crate::api::{Key, Name, Violation};
 use crate::control::buckets::Terms;
-use crate::history::DoubtedDates;
 use crate::wire::auth::{self, Auth};
 
 /// All rules of a server.
@@ -29,7 +28,7 @@ pub struct Rules {
     /// The channels with a reserved name that a rule lists by that name.
     listed: BTreeSet<Name>,
     /// The node sets this field in its own copy of the rules.
-    pub(crate) doubted: Option<DoubtedDates>,
+    pub(crate) upgrade: Upgrade,
 }
 
 impl Rules {
@@ -59,7 +58,7 @@ impl Rules {
             check_time: Duration::from_nanos(steps * STEP_NANOS),
             private_channels: 0,
             listed: BTreeSet::new(),
-            doubted: None,
+            upgrade: Upgrade::default(),
         }
     }
 
@@ -89,12 +88,6 @@ impl Rules {
         let is_private = || ReservedName::of(channel).is_some() && !self.listed.contains(channel);
         let has_extra = rule.key.is_some() && rule.rights == Rights::ReadWrite; // Y3.2
         rule.covers(channel) || self.private_channels > 0 && has_extra && is_private()
-    }
-
-    /// The date before which a rule hides messages (V4.5, V8.3).
-    pub(super) fn start_of(&self, rule: &Rule) -> u64 {
-        let from = rule.from.unwrap_or(0);
-        self.doubted.map_or(from, |dates| dates.safe_start(from))
     }
 
     /// The bound name that a uid belongs to (A4.3).
@@ -170,11 +163,12 @@ impl Rules {
             let may_write_anyway = all().any(|rule| rule.rights.may_write() && lists_it(rule));
             let is_extra = !may_write_anyway && !all().all(lists_it);
             let moderates = |rule: &Rule| rule.may_moderate && rule.key.is_some() && lists_it(rule);
-            let from = match ReservedName::of(channel) {
-                Some(ReservedName::Personal) => 0, // Y3.4
-                Some(ReservedName::Shared) | None => {
-                    reading().map(|rule| self.start_of(rule)).min().unwrap_or(0)
-                }
+            let floor = match ReservedName::of(channel) {
+                Some(ReservedName::Personal) => Floor::default(), // Y3.4
+                Some(ReservedName::Shared) | None => reading()
+                    .map(|rule| self.upgrade.floor_of(rule))
+                    .min()
+                    .unwrap_or_default(),
             };
             let grant = Grant {
                 terms: Terms {
@@ -186,7 +180,8 @@ impl Rules {
                 rights: first.rights,
                 end: first.end,
                 may_moderate: reading().any(moderates),
-                from,
+                from: floor.position,
+                from_date: floor.date,
             };
             let add = |grant: Grant, rule: &Rule| Grant {
                 rights: grant.rights.plus(rule.rights), // A4.2

@@ -47,8 +47,8 @@ impl core::ops::Add<Duration> for Instant {
 pub struct Now {
     /// Monotonic clock. It never goes back between two events.
     pub mono: Instant,
-    /// Wall clock, in microseconds since 1970. It may jump in either direction; only time stamps
-    /// and the expiry of history use it (M3.1, L1.3).
+    /// Wall clock, in microseconds since 1970. It may jump in either direction. It dates
+    /// messages and ends keys, but it changes no order and deletes nothing (V8).
     pub unix: u64,
 }
 

@@ -30,8 +30,6 @@ pub enum Deadline {
     Work(Work),
     /// The history of a channel without members may have expired (L1.3).
     Expiry,
-    /// The trusted time needs an update (V8.1).
-    Clock,
 }
 
 /// Where a joiner's older messages have to come from.

@@ -7,7 +7,6 @@ use crate::api::{
     BridgeId, CloseReason, ConnId, DialId, Entry, Frame, Frames, GroupId, Name, Notice, PeerId,
     Record,
 };
-use crate::channel::DateCorrection;
 use crate::publish::{Identity, Published, Rejection};
 use crate::{control, history, push, silence};
 
@@ -133,8 +132,6 @@ pub enum Output {
         /// The message, with its sender's `uid` and its `frame`.
         entry: Entry,
     },
-    /// Correct the dates of stored messages, because the clock was wrong when they arrived (S2.5).
-    CorrectDates(DateCorrection),
     /// The access rules have admitted a client. This is for logs and metrics. A refusal is a
     /// [`Close`](Self::Close) with [`CloseReason::Denied`].
     Admitted {

@@ -18,9 +18,19 @@ pub struct Record {
     /// The place of a late message in the order of arrival at this server (Z3.5). A value up to
     /// the message's time stands for that time, so a runtime that stores no stamps passes 0.
     pub stamp: u64,
+    /// When the message was accepted, in microseconds since 1970, if that is not its `ts`. They
+    /// differ only after some clock was ahead (V8.2).
+    pub other_date: Option<NonZeroU64>,
 }
 
 impl Record {
+    /// When the message was accepted, in microseconds since 1970. Show this date, and sort by `ts`.
+    #[must_use]
+    #[inline]
+    pub fn date(&self) -> u64 {
+        self.other_date.map_or(self.ts, NonZeroU64::get)
+    }
+
     /// The place in the order of arrival.
     pub(crate) fn arrival(&self) -> u64 {
         self.stamp.max(self.ts)
@@ -33,6 +43,7 @@ impl From<Entry> for Record {
             entry,
             sent: None,
             stamp: 0,
+            other_date: None,
         }
     }
 }

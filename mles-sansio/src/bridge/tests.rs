@@ -51,7 +51,13 @@ fn a_replay_becomes_messages_with_each_announcement_once() {
                 sent: None,
                 who: None,
             };
-            it.accept_own(cx.now, cx.node_id, message, &mut cx.stamps, &cx.config)
+            it.accept_own(
+                (&mut cx.clock, cx.now.unix),
+                cx.node_id,
+                message,
+                &mut cx.stamps,
+                &cx.config,
+            )
         });
     }
     assert_eq!(messages, [("bob".into(), bob), ("there".into(), hello)]);
@@ -90,7 +96,7 @@ fn the_first_comparison_sends_nothing_back_that_came_from_the_server() {
         cx.channels.update(room, |it| {
             let (uid, frame, sent) = (uid.into(), uid.into(), None);
             it.accept_own(
-                cx.now,
+                (&mut cx.clock, cx.now.unix),
                 cx.node_id,
                 NewMessage {
                     uid,

@@ -1,8 +1,9 @@
-//! Accepting messages: numbers, time stamps and duplicates (spec: M1, M3, S1).
+//! Accepting messages: numbers, positions and duplicates (spec: M1, M3, S1).
 
 use super::{Arrival, Channel, Dropped, Noticed, Readers};
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Now, Record, Sent};
+use crate::api::limits::{AHEAD_MAX, NUMBER_MAX};
+use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Record, Sent};
+use crate::context::clock::Clock;
 use crate::history::stamps::Stamps;
 
 /// A message that this node is the first to accept.
@@ -40,7 +41,7 @@ impl Channel {
     /// this node has no numbers left.
     pub(crate) fn accept_own(
         &mut self,
-        now: Now,
+        (clock, date): (&mut Clock, u64),
         origin: NodeId,
         message: NewMessage,
         stamps: &mut Stamps,
@@ -51,7 +52,12 @@ impl Channel {
             return Err(message); // S1.4
         }
         self.seq += 1; // M3.11
-        self.last_ts = next_timestamp(now, self.last_timestamp(now));
+        let has_counter = config.archive.is_some();
+        let next = match has_counter {
+            true => clock.next(), // V8.1
+            false => self.after_forgotten(date),
+        };
+        self.last_ts = next.max(self.last_ts + 1); // M3.1
         self.own_ts = self.last_ts;
         let NewMessage {
             uid,
@@ -66,15 +72,31 @@ impl Channel {
             uid,
             frame,
         };
-        let stamp = stamps.next(entry.ts, now.unix);
-        Ok(self.store_accepted(Record { entry, sent, stamp }, who, config))
+        let record = Record {
+            stamp: stamps.next(entry.ts, (entry.ts, date)),
+            other_date: clock.other_date(entry.ts, date).filter(|_| has_counter),
+            entry,
+            sent,
+        };
+        Ok(self.store_accepted(record, who, config))
+    }
+
+    /// The clock, but after what this node assigned before it forgot the channel, unless other nodes
+    /// would reject the result (S2.3).
+    fn after_forgotten(&self, date: u64) -> u64 {
+        // M3.1: a clock beyond 2^53 is broken.
+        let date = if date < NUMBER_MAX { date } else { 0 };
+        match self.own_ts <= date + AHEAD_MAX {
+            true => date.max(self.own_ts + 1),
+            false => date,
+        }
     }
 
     /// Accepts a message from a link, unless it is a duplicate (S1.1). `own` is this node, and
-    /// `origins` the limit on the version vector.
+    /// `origins` the limit on the version vector. `now` is the counter and the date.
     pub(crate) fn accept_numbered(
         &mut self,
-        now: Now,
+        now: (u64, u64),
         own: NodeId,
         mut record: Record,
         origins: usize,
@@ -89,7 +111,7 @@ impl Channel {
         // Z2.1: feeds outlast a channel, so a message that returns does not count as new.
         record.stamp = match lost {
             Some(loss) => self.stamp_of_recovered(stamps, &record, loss),
-            None => stamps.next(record.ts, now.unix),
+            None => stamps.next(record.ts, now),
         };
         let mut accepted = self.store_accepted(record, None, config);
         accepted.readers.is_observed &= lost.is_none();
@@ -103,7 +125,7 @@ impl Channel {
             self.seq = seq; // S1.4
             self.own_ts = self.own_ts.max(ts);
         } else {
-            // S2.5: the other end may have corrected its dates before this node does.
+            // S2.5: the positions of one origin must not fall, whatever the other end sends.
             entry.ts = self.versions.record(origin, seq, ts, origins);
         }
         self.last_ts = self.last_ts.max(entry.ts);
@@ -117,7 +139,7 @@ impl Channel {
             Some(announcement) if announcement != frame => Frames::Pair(announcement, frame), // J3.10
             Some(_) | None => frame.into(),
         };
-        let readers = self.readers(record.ts);
+        let readers = self.readers(&record);
         let needs_record = !self.links.is_empty()
             || self.bridges > 0
             || config.store_history
@@ -146,11 +168,4 @@ impl Channel {
         }
         accepted
     }
-}
-
-/// The next time stamp of a channel: the wall clock, or `last + 1` if that is later (M3.1).
-fn next_timestamp(now: Now, last: u64) -> u64 {
-    // A wall clock beyond 2^53 is broken and ignored.
-    let date = if now.unix < NUMBER_MAX { now.unix } else { 0 };
-    date.max(last + 1) // M3.1
 }

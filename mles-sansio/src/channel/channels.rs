@@ -9,7 +9,7 @@ use crate::access::ReservedName;
 use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
 use crate::channel::ext::forgotten::Forgotten;
-use crate::channel::{Channel, DateCorrection, Noticed, Refill};
+use crate::channel::{Channel, Noticed, Refill};
 use crate::feed::Scope;
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
@@ -35,12 +35,11 @@ pub(crate) struct Channels {
     cost: u64,
     /// The part of `cost` that version vectors use.
     versions_cost: u64,
-    /// Lower bounds for the sequence numbers and time stamps of new channels. Other nodes may
-    /// remember those of deleted channels (S2.3).
+    /// The lower bound for the sequence numbers of new channels. Other nodes may remember those of
+    /// deleted channels (S2.3).
     seq_floor: u64,
+    /// The highest position that this node has assigned on a deleted channel.
     ts_floor: u64,
-    /// The latest time stamp of any channel.
-    pub(crate) latest_date: u64,
     /// The logical clock of all histories.
     clock: u64,
     /// The observers whose scope has a prefix. A new channel may match it.
@@ -120,7 +119,6 @@ impl Channels {
         let waited = !channel.waiting.is_empty();
         channel.history.changes = self.clock;
         let result = change(channel);
-        self.latest_date = self.latest_date.max(channel.last_ts);
         self.clock = channel.history.changes;
         let waits = !channel.waiting.is_empty();
         if waits != waited {
@@ -262,27 +260,6 @@ impl Channels {
             }
             Some(dropped)
         })?
-    }
-
-    /// Moves dates of a channel that are too far ahead of the clock back to it (S2.5).
-    pub(crate) fn correct_dates(&mut self, id: GroupId, correction: &DateCorrection) {
-        let Some(channel) = self.by_id.get_mut(&id) else {
-            return;
-        };
-        // `update` adds the channel to the index again, with its new activity.
-        self.evictable.remove(id, channel);
-        self.update(id, |channel| channel.correct_dates(correction));
-    }
-
-    /// Completes a correction of all channels.
-    pub(crate) fn correct_own_dates(&mut self, correction: &DateCorrection) {
-        for date in self
-            .forgotten
-            .dates()
-            .chain([&mut self.ts_floor, &mut self.latest_date])
-        {
-            *date = correction.apply(*date);
-        }
     }
 
     /// The unused channel that expires first, with the time from which its expiry is counted.

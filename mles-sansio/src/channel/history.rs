@@ -8,7 +8,6 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use super::dates::DateCorrection;
 use super::{Losses, Mark, Noticed};
 use crate::api::{Entry, Frame, Name, NodeId, Record};
 use crate::history::IdRange;
@@ -384,18 +383,6 @@ impl History {
             let begin = list.partition_point(|s| s.record.order() < from);
             list.range(begin..).map(|stored| &stored.record)
         }))
-    }
-
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
-        for list in &mut self.lists {
-            for stored in list.iter_mut() {
-                stored.record.entry.ts = correction.apply(stored.record.ts);
-                stored.enveloped = None;
-            }
-            // Entries of several origins may have the same date now.
-            list.make_contiguous()
-                .sort_by_key(|stored| stored.record.order());
-        }
     }
 
     /// Whether the latest entries of each list are in history order. To look at all would take too long after each event.

@@ -2,6 +2,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
+use crate::access::Floor;
 use crate::api::{ConnId, Name};
 
 #[derive(Clone, Debug, Default, Hash)]
@@ -17,7 +18,7 @@ pub(crate) struct Members {
     /// How many of those get live stubs (V1.6).
     pub(crate) with_stubs: usize,
     /// Some member may not read older messages (V4.5).
-    pub(crate) hidden_before: u64,
+    pub(crate) floor: Floor,
 }
 
 /// What a channel has to know of a session.
@@ -68,8 +69,8 @@ impl Member<'_> {
 }
 
 impl Members {
-    /// Adds a member that may read the messages from `hidden_before` on.
-    pub(crate) fn insert(&mut self, member: &Member<'_>, hidden_before: u64) {
+    /// Adds a member that may read the messages from `floor` on.
+    pub(crate) fn insert(&mut self, member: &Member<'_>, floor: Floor) {
         if member.kind == MemberKind::Sole {
             self.sole.insert(member.uid.clone(), member.conn);
         } else {
@@ -77,7 +78,7 @@ impl Members {
         }
         self.with_token += usize::from(member.has_token);
         self.with_stubs += usize::from(member.gets_live_stubs);
-        self.hidden_before = self.hidden_before.max(hidden_before);
+        self.floor = self.floor.and(floor);
     }
 
     pub(crate) fn remove(&mut self, member: &Member<'_>) {
@@ -89,7 +90,7 @@ impl Members {
         self.with_token -= usize::from(member.has_token);
         self.with_stubs -= usize::from(member.gets_live_stubs);
         if self.is_empty() {
-            self.hidden_before = 0;
+            self.floor = Floor::default();
         }
     }
 
@@ -157,7 +158,7 @@ mod tests {
                 has_token: false,
                 gets_live_stubs: false,
             };
-            self.insert(&member, 0);
+            self.insert(&member, Floor::default());
         }
     }
 

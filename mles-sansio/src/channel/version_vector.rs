@@ -97,12 +97,6 @@ impl VersionVector {
             .map(|(origin, newest)| (*origin, newest.seq))
     }
 
-    /// The newest time stamps of all origins, and of those that were forgotten.
-    pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
-        let latest = self.latest.values_mut().map(|newest| &mut newest.ts);
-        latest.chain([&mut self.floor])
-    }
-
     /// The time of the newest message of any forgotten origin.
     pub(crate) fn floor(&self) -> u64 {
         self.floor

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 
 use crate::api::{ConnId, Record};
-use crate::channel::{DateCorrection, Position};
+use crate::channel::Position;
 use crate::history::IdRange;
 
 /// The members of a channel that wait for the upstream's history or for the archive (W1.1).
@@ -90,19 +90,5 @@ impl Waiting {
                 record.take_if(|it| range.contains(it.id()));
             }
         }
-    }
-
-    pub(super) fn correct_dates(&mut self, correction: &DateCorrection) {
-        let Some(waits) = &mut self.0 else {
-            return;
-        };
-        let evicted = core::mem::take(&mut waits.evicted).into_iter();
-        let evicted = evicted.map(|((ts, origin, seq), (before, mut record))| {
-            if let Some(record) = &mut record {
-                record.entry.ts = correction.apply(record.entry.ts);
-            }
-            ((correction.apply(ts), origin, seq), (before, record))
-        });
-        waits.evicted = evicted.collect();
     }
 }

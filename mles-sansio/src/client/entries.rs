@@ -141,7 +141,7 @@ impl Entries {
     /// Records an entry or a receipt. Returns whether it is new (E4.1). Without `by_time`, `since`
     /// lists the servers in the order in which they were last heard.
     pub(super) fn record(&mut self, envelope: &Envelope, by_time: bool) -> bool {
-        let ts = if by_time { envelope.ts } else { 0 };
+        let ts = if by_time { envelope.position } else { 0 };
         self.reached.record(envelope.id, ts)
             && envelope.sent.is_none_or(|sent| self.sent.insert(sent))
     }

@@ -79,6 +79,9 @@ impl History {
                 if let Some(start) = reached.start {
                     fields += &format!(r#","start":{start}"#); // V1.5
                 }
+                if let Some(date) = reached.date {
+                    fields += &format!(r#","date":{date}"#); // V1.2
+                }
                 if let Some(last) = self.last.filter(|_| has_all_ids) {
                     fields += &format!(r#","last":{last}"#); // V1.1
                 }
@@ -121,7 +124,8 @@ impl Client {
             _ if options.send_only => (Mode::SendOnly, None, Advance::default(), false),
             Some(position) => (Mode::Receive, None, position.reached, true),
             None => {
-                let reached = Advance::up_to(limited(options.start));
+                let mut reached = Advance::up_to(limited(options.start));
+                reached.date = reached.start;
                 (Mode::Receive, limited(options.last), reached, false)
             }
         };
@@ -165,7 +169,7 @@ impl Client {
 
     /// Whether the server has replayed this entry only because it ignores `start`.
     pub(super) fn is_before_start(&mut self, envelope: &Envelope, is_message: bool) -> bool {
-        let is_early = Some(envelope.ts) < self.entries.reached.start;
+        let is_early = Some(envelope.position) < self.entries.reached.start;
         let is_unwanted = is_early && self.history.server_ignores_start;
         let Some(replay) = self.state.replay().filter(|_| is_unwanted) else {
             return false;

@@ -48,8 +48,8 @@ impl Position {
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let text = Some(text).filter(|text| text.len() <= Self::TEXT_MAX)?;
-        let names = ["channel", "since", "start", "notices", "sent"];
-        let [channel, since, start, notices, sent] = json::members(text, names).ok()?;
+        let names = ["channel", "since", "start", "notices", "sent", "date"];
+        let [channel, since, start, notices, sent, date] = json::members(text, names).ok()?;
         let mut position = Self::new(channel?.into_string()?.into());
         for word in since?.into_string()?.split_ascii_whitespace().rev() {
             position.reached.record(EntryId::parse(word)?, 0);
@@ -57,6 +57,7 @@ impl Position {
         if let Some(start) = start.filter(|start| *start != Value::Other("null")) {
             position.reached.start = Some(start.into_number()?);
         }
+        position.reached.date = date.and_then(Value::into_number);
         if let Some(notices) = notices {
             position.reached.notices = Some(parse_state(notices)?);
         }
@@ -95,6 +96,9 @@ impl fmt::Display for Position {
         if let Some(start) = self.reached.start {
             write!(f, r#","start":{start}"#)?;
         }
+        if let Some(date) = self.reached.date {
+            write!(f, r#","date":{date}"#)?;
+        }
         write!(f, r#","notices":"{}""#, self.reached.state())?;
         if !self.reached.sent.runs().is_empty() {
             write!(f, r#","sent":"{}""#, self.reached.sent)?;
@@ -108,8 +112,10 @@ impl fmt::Display for Position {
 pub struct Advance {
     /// The origin with the latest entry is the last one.
     origins: Vec<Origin>,
-    /// The time before which the client wants no message (V1.2).
+    /// The position before which the client wants no message (V1.2).
     pub(super) start: Option<u64>,
+    /// The same for dates, if the user has chosen a date.
+    pub(super) date: Option<u64>,
     /// The last STATE of V3.3.
     pub(super) notices: Option<String>,
     /// Identifies the copies that senders send after a server crash, which have new ids.
@@ -127,7 +133,7 @@ struct Origin {
 impl Advance {
     /// Covers an entry, and all earlier entries of its server.
     pub(super) fn past(envelope: &Envelope) -> Self {
-        let (id, ts) = (envelope.id, envelope.ts);
+        let (id, ts) = (envelope.id, envelope.position);
         Self {
             origins: [Origin { id, ts }].into(),
             sent: SentRuns::of(envelope.sent),
@@ -155,6 +161,7 @@ impl Advance {
     #[doc(hidden)]
     pub fn merge(&mut self, later: &Self) {
         self.start = self.start.max(later.start);
+        self.date = self.date.max(later.date);
         for origin in &later.origins {
             self.record(origin.id, origin.ts);
         }

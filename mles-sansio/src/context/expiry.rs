@@ -3,24 +3,20 @@
 use core::time::Duration;
 
 use super::{Context, Deadline};
-use crate::api::{GroupId, Instant, Notice, micros};
+use crate::api::{GroupId, Notice, micros};
 
 impl Context {
     /// Deletes the channel that was unused longest, if its history has expired (L1.3), and arms the
-    /// timer again: at once if more may be due, and after an hour at most, because the wall clock
-    /// can jump.
+    /// timer again.
     pub(crate) fn expire_history(&mut self) {
         self.expiry_at = None;
-        let after = micros(self.config.history_expiry);
         if let Some((last, group)) = self.channels.oldest_idle()
-            && last.saturating_add(after) <= self.now.unix
-            && self.expiry_paused_until() <= self.now.mono
+            && self.time_left(last) == 0
         {
-            // V5.5: only a channel with a window is joined when a partition ends.
-            if self.config.peering.key.is_some() && self.has_kept_window(group) {
-                let now = self.now.unix;
+            if self.needs_renewal(group) {
+                let now = self.clock.counter();
                 self.channels
-                    .update(group, |it| it.archive.renewed_at = now);
+                    .update(group, |channel| channel.archive.renewed_at = now);
                 // A renewal that gains no time would be due again at once.
                 if last == now {
                     let at = self.now.mono + Duration::from_micros(EXPIRY_CHECK_INTERVAL);
@@ -36,15 +32,30 @@ impl Context {
         self.arm_expiry();
     }
 
-    /// Whether a channel is kept, and its newest entry has not expired.
-    fn has_kept_window(&self, group: GroupId) -> bool {
-        let kept = self.local_retention(group).zip(self.channels.get(group));
-        kept.is_some_and(|(keep, it)| it.last_ts >= keep.expired_before(self.now.unix))
+    /// The running time until a channel expires that has been unused from this position on.
+    fn time_left(&self, position: u64) -> u64 {
+        // Without the history extension, positions follow the clock, even backwards.
+        let now = match self.config.archive {
+            Some(_) => self.clock.counter(),
+            None => self.now.unix,
+        };
+        let expiry = micros(self.config.history_expiry);
+        let by_position = position.saturating_add(expiry).saturating_sub(now);
+        by_position.max(expiry.saturating_sub(self.clock.age_of(position)))
     }
 
-    fn expiry_paused_until(&self) -> Instant {
-        let after = self.config.history_expiry;
-        self.wall_clock.expiry_paused_until(after)
+    fn needs_renewal(&self, group: GroupId) -> bool {
+        let Some(channel) = self.channels.get(group) else {
+            return false;
+        };
+        // Y3.4: the counter may have jumped over the extra time of a personal channel.
+        let lifetime = micros(self.config.history_expiry).saturating_add(channel.extra_time());
+        let is_young = self.clock.age_of(channel.last_ts) < lifetime;
+
+        // V5.5: only a channel with a window is joined when a partition ends.
+        let keep = self.local_retention(group);
+        let is_kept = keep.is_some() && channel.last_ts >= self.expired_before(keep);
+        is_young || self.config.peering.key.is_some() && is_kept
     }
 
     /// Arms the timer for the channel that was unused longest, if there is one.
@@ -52,12 +63,7 @@ impl Context {
         let Some((last, _)) = self.channels.oldest_idle() else {
             return;
         };
-        let due = last.saturating_add(micros(self.config.history_expiry));
-        let paused = self.expiry_paused_until().micros_since(self.now.mono);
-        let wait = due
-            .saturating_sub(self.now.unix)
-            .max(paused)
-            .min(EXPIRY_CHECK_INTERVAL);
+        let wait = self.time_left(last).min(EXPIRY_CHECK_INTERVAL);
         let at = self.now.mono + Duration::from_micros(wait);
         if self.expiry_at.is_none_or(|armed| armed > at) {
             let timers = &mut self.out.timers;

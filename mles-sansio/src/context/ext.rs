@@ -1,13 +1,12 @@
-//! What all parts know of the archive and of the trusted time (spec: V4, V8).
+//! What all parts know of the archive (spec: V4).
 
-use alloc::boxed::Box;
 use core::time::Duration;
 
 use super::Context;
-use crate::api::{Config, GroupId, Now, Output};
-use crate::channel::DateCorrection;
+use crate::api::{Config, GroupId, Output};
 use crate::history::protection::Profile;
 use crate::history::repair::RecentHoles;
+use crate::history::stamps::SKEW_MAX;
 use crate::history::{self, RepairRole, Retention};
 
 /// What this run has seen that matters to [`history`].
@@ -20,7 +19,7 @@ pub(crate) struct ArchiveState {
     pub(crate) profile: Option<Profile>,
     /// Whether this run has accepted an entry from a client or a peer.
     pub(crate) has_accepted_any: bool,
-    /// The most that the clock of a peer has been ahead, in microseconds.
+    /// The most that the counter of a peer has been ahead, in microseconds.
     pub(crate) peer_lead: u64,
     /// Whether all links of this run have carried losses (V5.3). `None` before the first link.
     pub(crate) links_report_losses: Option<bool>,
@@ -84,72 +83,14 @@ impl Context {
             .is_some_and(Retention::keeps_older)
     }
 
-    /// The time for a new entry.
-    #[inline]
-    pub(crate) fn time_of_entry(&mut self) -> Now {
-        let Some(calendar) = &mut self.calendar else {
-            return self.now;
-        };
-        let unix = calendar.next_date(self.now);
-        Now { unix, ..self.now }
+    /// The position before which a retention hides messages (V4.2).
+    pub(crate) fn expired_before(&self, keep: Option<Retention>) -> u64 {
+        keep.map_or(0, |keep| self.clock.expired_before(keep, self.now))
     }
 
-    /// The current time, with the trusted time in place of a clock that is far behind it (V8.2).
-    pub(crate) fn trusted_now(&self) -> Now {
-        let trusted = self.calendar.as_ref().and_then(|it| it.overrides(self.now));
-        let unix = trusted.unwrap_or(self.now.unix);
-        Now { unix, ..self.now }
-    }
-
-    /// Passes the trusted time to the runtime if that is due. `is_writing`: the runtime is about to write anyway.
-    #[inline]
-    pub(crate) fn store_time(&mut self, is_writing: bool) {
-        if let Some(trusted) = self
-            .calendar
-            .as_mut()
-            .and_then(|calendar| calendar.take_unstored(is_writing))
-        {
-            self.emit_history(history::Output::TrustedTime(Box::new(trusted)));
-        }
-    }
-
-    /// Adds what the node knows about its clock's error to the correction of one channel (V8.3).
-    pub(crate) fn refine_correction(&self, correction: &mut DateCorrection) {
-        let Some(calendar) = &self.calendar else {
-            return;
-        };
-        let floor = calendar.floor_of_run(self.now).unwrap_or(0);
-        correction.floor = correction.floor.max(floor);
-        if let Some(doubt) = calendar.doubt {
-            correction.ahead = correction.ahead.max(doubt.lead);
-            correction.floor = correction.floor.max(doubt.since);
-        }
-    }
-
-    #[inline]
-    pub(crate) fn doubted_dates(&self) -> Option<history::DoubtedDates> {
-        self.calendar.as_ref()?.doubted_dates()
-    }
-
-    /// Whether a doubt has raised this *from* time, and ends if the clock is set forward (V8.3).
-    pub(crate) fn is_raised_for_now(&self, from: u64) -> bool {
-        let until = self.doubted_dates().map(|dates| dates.until);
-        until == Some(from) && self.now.unix < from
-    }
-
-    /// The operator or a peer confirms the clock (V8.4).
-    pub(crate) fn trust_clock(&mut self) {
-        if let Some(calendar) = &mut self.calendar {
-            calendar.latest = calendar.latest.max(self.channels.latest_date);
-            calendar.confirm(self.now);
-        }
-    }
-
-    /// Whether a client can have this date only from a clock that was wrong (V8.5). Peers differ by ten minutes at most.
-    pub(crate) fn is_in_future(&self, date: u64) -> bool {
-        self.calendar.is_some()
-            && date.saturating_sub(10 * 60 * 1_000_000)
-                > self.now.unix.max(self.channels.latest_date)
+    /// Whether this node cannot have given out a position (V8.4). Peers that share no counter differ by ten minutes at most.
+    pub(crate) fn is_void(&self, position: u64) -> bool {
+        position.saturating_sub(SKEW_MAX) > self.clock.counter()
     }
 
     /// Emits an output of [`history`], if the runtime has enabled those.

@@ -10,8 +10,6 @@ pub(crate) struct Sink {
     pub(crate) queue: VecDeque<Output>,
     pub(crate) timers: Timers,
     pub(crate) stats: Stats,
-    /// Whether the runtime has restored an entry, and so has a store even without `store_history`.
-    pub(crate) has_restored: bool,
 }
 
 impl Sink {

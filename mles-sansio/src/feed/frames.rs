@@ -85,7 +85,7 @@ impl Item {
         };
         let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
         let names = [
-            "uid", "ts", "at", "sent", "channel", "cursor", "feed", "gap", "deleted",
+            "uid", "ts", "at", "sent", "position", "channel", "cursor", "feed", "gap", "deleted",
         ];
         let [of_entry @ .., channel, cursor, feed, gap, deleted] =
             json::members(line, names).ok()?;

@@ -4,16 +4,16 @@ use alloc::vec::Vec;
 
 use super::List;
 use crate::Arc;
-use crate::access::{Channels, Denial};
-use crate::api::Name;
+use crate::access::{Channels, Denial, Floor};
+use crate::api::{Name, Record};
 
-/// Patterns, each with the time before which messages are hidden (V4.5). They are sorted, so that
+/// Patterns, each with the floor below which messages are hidden (V4.5). They are sorted, so that
 /// feeds that read the same have equal scopes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Scope(Arc<[(Channels, u64)]>);
+pub(crate) struct Scope(Arc<[(Channels, Floor)]>);
 
 impl Scope {
-    pub(crate) fn new(mut patterns: Vec<(Channels, u64)>) -> Self {
+    pub(crate) fn new(mut patterns: Vec<(Channels, Floor)>) -> Self {
         patterns.sort_unstable();
         patterns.dedup_by(|later, earlier| later.0 == earlier.0);
         Self(patterns.into())
@@ -21,7 +21,10 @@ impl Scope {
 
     /// The scope on a node without rules, where no key may learn the names of channels.
     pub(crate) fn without_rules(list: &List) -> Result<Self, Denial> {
-        let patterns = list.patterns().iter().map(|it| (it.clone(), 0));
+        let patterns = list
+            .patterns()
+            .iter()
+            .map(|it| (it.clone(), Floor::default()));
         let scope = Self::new(patterns.collect());
         // Z1.3
         if scope.has_prefix() {
@@ -30,7 +33,7 @@ impl Scope {
         Ok(scope)
     }
 
-    pub(crate) fn patterns(&self) -> impl Iterator<Item = &(Channels, u64)> {
+    pub(crate) fn patterns(&self) -> impl Iterator<Item = &(Channels, Floor)> {
         self.0.iter()
     }
 
@@ -45,8 +48,17 @@ impl Scope {
         matches!(self.0.last(), Some((Channels::Prefix(_), _)))
     }
 
-    /// If the scope has this channel: the time before which its messages are hidden.
+    /// If the scope has this channel: the position before which its messages are hidden.
     pub(crate) fn hidden_before(&self, channel: &str) -> Option<u64> {
+        self.floor(channel).map(|floor| floor.position)
+    }
+
+    pub(crate) fn admits(&self, channel: &str, record: &Record) -> bool {
+        self.floor(channel)
+            .is_some_and(|floor| floor.admits(record))
+    }
+
+    pub(crate) fn floor(&self, channel: &str) -> Option<Floor> {
         let matching = self.0.iter().filter(|(it, _)| it.selects(channel));
         matching.map(|(_, from)| *from).min()
     }

@@ -3,17 +3,19 @@
 use alloc::vec::Vec;
 
 use super::Cursor;
-use crate::api::EntryId;
+use crate::api::{EntryId, Record};
 
 /// Where the replay of a feed starts. The same rule selects its messages and its gap notices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Start {
     /// The lowest stamp that the feed lacks.
     pub(crate) from: u64,
-    /// Whether `from` is a date instead, because the cursor is a time or comes from another server.
+    /// Whether `from` is a position instead, because the cursor is a time or comes from another server.
     pub(crate) is_date: bool,
     /// The messages at `from` that the feed has. Messages from before there were stamps can share a stamp.
     pub(crate) known: Vec<Cursor>,
+    /// The feed wants no message with an earlier date (V8.2).
+    pub(crate) earliest_date: u64,
 }
 
 impl Start {
@@ -29,6 +31,7 @@ impl Start {
             from: cursor.ts(),
             is_date: true,
             known: Vec::from_iter((!cursor.is_time()).then_some(cursor)),
+            earliest_date: 0,
         }
     }
 
@@ -50,10 +53,16 @@ impl Start {
     }
 
     /// The same for each message of a replay in turn. If two messages have one cursor, the feed gets the second.
-    pub(crate) fn takes(&mut self, channel: &str, id: EntryId, ts: u64, stamp: u64) -> bool {
-        let place = if self.is_date { ts } else { stamp };
-        let is_it = |known: &Cursor| known.is_of(channel, id, place);
+    pub(crate) fn takes(&mut self, channel: &str, record: &Record) -> bool {
+        let place = if self.is_date {
+            record.ts
+        } else {
+            record.stamp
+        };
+        let is_it = |known: &Cursor| known.is_of(channel, record.id(), place);
         let known = self.known.iter().position(is_it);
-        known.map(|index| self.known.swap_remove(index)).is_none() && place >= self.from
+        known.map(|index| self.known.swap_remove(index)).is_none()
+            && place >= self.from
+            && record.date() >= self.earliest_date
     }
 }

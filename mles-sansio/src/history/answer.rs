@@ -86,7 +86,7 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
             || heads
                 .iter()
                 .any(|Reverse(head)| head.ts < left_at && is_of_server(head));
-        // A correction can date the discovery of a hole before the hole, if a peer's clock is slightly ahead.
+        // A hole can be ahead of the clock that has dated its discovery.
         let is_new = hole.found.max(hole.ts) >= left_at;
         !is_covered && !is_stubbed && hole.ts >= start && (is_new || is_untold)
     });
@@ -194,7 +194,7 @@ fn mark_holes(messages: &mut [Archived], holes: &[Hole], mut previous: u64) {
     for message in messages {
         let between = previous..message.record.ts;
         let id = message.record.id();
-        // Corrected dates can be equal.
+        // Positions can be equal.
         let precedes = |hole: &Hole| {
             hole.ts == between.end
                 && hole

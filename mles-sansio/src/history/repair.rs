@@ -131,7 +131,7 @@ pub(crate) struct Supply {
 }
 
 impl Supply {
-    /// Turns the messages that are far ahead of the clock into holes, until the peer has corrected their dates (F1.6).
+    /// Turns the messages that are far ahead of the counter into holes, until the counter has reached them (F1.6).
     /// Returns whether there are any.
     pub(crate) fn postpone_future(&mut self, asked: &[Position], now: u64) -> bool {
         let latest = now.saturating_add(AHEAD_MAX);

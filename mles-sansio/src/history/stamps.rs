@@ -1,8 +1,8 @@
 //! The order in which entries have arrived at this server (spec: Z3.5, Z3.6).
 //!
-//! Dates cannot give that order, because a peer can deliver a message late, and a correction changes dates. Each entry
-//! therefore gets a *stamp*, which rises across all channels and never changes. A stamp is never below the entry's date,
-//! and usually equals it. An entry with a higher stamp is *late*.
+//! Positions cannot give that order, because a peer can deliver a message late. Each entry therefore gets a *stamp*,
+//! which rises across all channels and never changes. A stamp is never below the entry's position, and usually equals
+//! it. An entry with a higher stamp is *late*.
 //!
 //! A store keeps the stamps of late entries with their rows. It keeps everything else only across a clean stop. After
 //! any other end of a run, every earlier position gets a gap notice, so nothing has to be stored in between.
@@ -42,7 +42,7 @@ pub(crate) struct Stamps {
     pub(crate) doubted: u64,
     /// The same for single channels.
     pub(crate) changes: BTreeMap<Name, Change>,
-    /// Whether the clock has jumped forward since the last entry.
+    /// Whether the counter has jumped far since the last entry.
     pub(crate) has_jumped: bool,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct Run {
 pub(crate) struct Change {
     /// A new stamp from that moment.
     pub(crate) stamp: u64,
-    /// None of the messages has a later date.
+    /// None of the messages has a later position.
     pub(crate) ts: u64,
 }
 
@@ -72,16 +72,16 @@ impl Stamps {
         !self.runs.is_empty()
     }
 
-    /// The stamp for an entry that arrives at the time `now`.
+    /// The stamp for an entry that arrives at this counter and this date.
     #[inline]
-    pub(crate) fn next(&mut self, date: u64, now: u64) -> u64 {
+    pub(crate) fn next(&mut self, position: u64, (counter, date): (u64, u64)) -> u64 {
         if self.has_jumped {
-            self.skip_to(now);
+            self.skip_to(counter);
         }
         // An entry that is ahead of the clock counts as late, so that its cursor names this run.
-        let is_ahead = date > now.saturating_add(LEAD_MAX) && self.are_stored();
+        let is_ahead = position > date.saturating_add(LEAD_MAX) && self.are_stored();
         self.head += 1;
-        self.raise(date + u64::from(is_ahead));
+        self.raise(position + u64::from(is_ahead));
         self.head
     }
 

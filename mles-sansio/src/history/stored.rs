@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::{Deletion, GeneralLoss, Loss, StoredStamps, TrustedTime};
+use super::{Deletion, GeneralLoss, Loss, StoredStamps};
+use crate::access::Upgrade;
 use crate::api::{Name, Sent};
 use crate::silence::Watch;
 
@@ -21,11 +22,9 @@ pub struct StoredState {
     pub senders: Vec<(Name, Sent)>,
     /// From [`silence::Output::Watching`](crate::silence::Output::Watching).
     pub watches: Vec<Watch>,
-    /// With this value, the node protects dates from a wrong clock (V8). The runtime then also gets
-    /// a [`DateCorrection`](crate::DateCorrection) for all channels, and the node always has a
-    /// timer, which updates the trusted time every ten minutes.
+    /// Without it, the restored messages begin to age with this run.
     #[doc(hidden)]
-    pub time: Option<StoredTime>,
+    pub time: StoredTime,
     /// With this value, a feed gets late messages even after a restart (Z3.5). The runtime stores
     /// [`Node::stamps`](crate::Node::stamps) with its first write, and again after the shutdown. An
     /// archive also has to implement [`Rows::scan_late`](super::Rows::scan_late) and
@@ -35,12 +34,28 @@ pub struct StoredState {
 }
 
 /// What a store knows of the time. The default describes an empty store.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct StoredTime {
-    /// The last [`Output::TrustedTime`](super::Output::TrustedTime).
-    pub trusted: Option<TrustedTime>,
-    /// The latest date in the archive, or 0.
-    pub newest: u64,
+    /// The highest position in the store, or 0.
+    pub highest: u64,
+    /// Oldest first. The last one has the running time of all earlier runs.
+    pub notes: Vec<TimeNote>,
+    /// Decides what the `from` of an older key means.
+    pub upgrade: Upgrade,
+}
+
+/// After this much running time, the counter had reached this position. Both are in microseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TimeNote {
+    /// The sum over all runs.
+    pub running: u64,
+    /// The counter may have been higher.
+    pub position: u64,
+}
+
+impl TimeNote {
+    /// No counter gets this far.
+    pub const LATEST: u64 = crate::context::clock::LATEST;
 }
 
 /// What became of the messages that [`Node::restore`](crate::Node::restore) has read.

@@ -165,6 +165,9 @@ impl<A: Queries> View<A> {
             (None, None, Some(archive)) => archive.find(id)?,
             (None, None, None) => Found::Unknown,
         };
+        if matches!(&found, Found::Message(message) if !self.window.floor.admits(&message.record)) {
+            return Ok(Found::Unknown);
+        }
         Ok(match found.ts() {
             Some(ts) if ts < self.window.from => Found::Unknown,
             Some(ts) if ts < self.window.expired_before => Found::Gone { ts },
@@ -286,7 +289,11 @@ impl<A: Queries> View<A> {
                     visit(from_window(record))?;
                 }
                 // The archive keeps a deleted message until the deletion is stored.
-                match held.contains(&position.id) || self.deleted_at(position.id).is_some() {
+                let is_hidden = !self.window.floor.admits(&message.record);
+                match is_hidden
+                    || held.contains(&position.id)
+                    || self.deleted_at(position.id).is_some()
+                {
                     true => ControlFlow::Continue(()),
                     false => visit(message),
                 }

@@ -46,9 +46,14 @@ impl Node {
     /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
     pub(super) fn accept(&mut self, group: GroupId, message: NewMessage, sender: Sender) {
         let cx = &mut self.cx;
-        let now = cx.time_of_entry(); // Without extensions, this is `cx.now`.
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)
+            channel.accept_own(
+                (&mut cx.clock, cx.now.unix),
+                cx.node_id,
+                message,
+                &mut cx.stamps,
+                &cx.config,
+            )
         });
         match accepted {
             Some(Ok(accepted)) => self.distribute(group, accepted, sender),

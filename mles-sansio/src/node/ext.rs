@@ -2,7 +2,6 @@
 
 mod access;
 pub(super) mod archive;
-pub(super) mod clock;
 pub(super) mod control;
 pub(super) mod deletion;
 mod entries;

@@ -3,14 +3,14 @@
 use alloc::string::String;
 use core::time::Duration;
 
-use crate::api::limits::{AHEAD_MAX, BATCH, NUMBER_MAX};
+use crate::api::limits::{BATCH, NUMBER_MAX};
 use crate::api::{GroupId, LagCause, Name, NodeId, Notice, Now, Record};
 use crate::channel::channels::Eviction;
 use crate::channel::{Arrival, Noticed};
 use crate::context::{Deadline, Work};
 use crate::history::Output;
-use crate::history::calendar::is_ahead;
 use crate::node::Node;
+use crate::peering::PeerClock;
 use crate::wire::header::announces;
 
 /// Time between two reports that the budget has evicted a message.
@@ -24,6 +24,19 @@ pub struct StoredAt {
 }
 
 impl Node {
+    /// The highest position so far. Every later message gets a higher `ts`, unless it comes from a
+    /// peer that has no link now (V8.1).
+    #[must_use]
+    pub fn counter(&self, now: Now) -> u64 {
+        self.cx.clock.counter_at(now)
+    }
+
+    /// The clocks at the other ends of the links, as of the last step.
+    #[doc(hidden)]
+    pub fn peer_clocks(&self) -> impl Iterator<Item = PeerClock> {
+        self.peering.links.peer_clocks(&self.cx)
+    }
+
     /// The history of all channels after an entry, or from the start, each entry with its channel. A
     /// store compares itself with it, in several steps: between them, entries may come and go. One
     /// that is in the history from the first step to the last is never left out.
@@ -64,7 +77,6 @@ impl Node {
 
     /// Inserts a stored entry. Members of its channel do not get it, as it is not new.
     pub(super) fn restore_entry(&mut self, channel: &Name, mut entry: Record) {
-        let now = self.cx.now;
         entry.stamp = entry.arrival();
         let sound = |number: u64| (1..NUMBER_MAX).contains(&number);
         if !sound(entry.seq) || !sound(entry.ts) || channel.is_empty() || entry.uid.is_empty() {
@@ -72,20 +84,13 @@ impl Node {
                 reason: "a name is empty, or a number not between 1 and 2^53 - 1",
             });
         }
-        // S2.3: an entry may be ahead of the wall clock by any time. The clock of a machine without a
-        // battery starts in the past.
-        let is_wrong = entry.ts > now.unix.saturating_add(AHEAD_MAX)
-            && self.cx.wall_clock.trusted_in(now) == 0
-            || self
-                .cx
-                .calendar
-                .as_ref()
-                .is_some_and(|calendar| calendar.is_wrong(entry.ts, now));
+        self.cx.raise_counter(entry.ts); // V8.1
         let (config, uid) = (&self.cx.config, self.cx.node_id);
         let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some();
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
-        let message_ts = (!announces(&entry.frame, &entry.uid, channel)).then_some(entry.ts);
+        let message_ts =
+            (!announces(&entry.frame, &entry.uid, channel)).then_some((entry.ts, entry.date()));
         let mut may_repeat = false;
         if let Some(sent) = message_ts.and(entry.sent) {
             let known = self
@@ -94,21 +99,15 @@ impl Node {
             may_repeat = known >= Some(sent.number.get());
             self.sessions.remember_sent(&self.cx, channel, sent); // E3.5: the window may evict the message.
         }
-        let has_had_wrong_dates = self.cx.calendar.as_ref().is_some_and(|calendar| {
-            calendar.has_corrected || is_ahead(self.cx.channels.latest_date, now)
-        });
-        let (corrects_dates, mut is_raised) = (self.cx.calendar.is_some(), false);
         let restored = self.cx.channels.update(group, |channel| {
-            // Another server with the same store may have corrected the date differently. The search is
-            // too slow for each of the evicted messages that an ordinary refill restores.
-            let has_other_date = || {
-                message_ts.is_some()
-                    && (has_had_wrong_dates || !channel.history.losses.reach(&entry))
-                    && channel.history.has_other_date(&entry)
-            };
-            let is_known = channel.has_accepted(uid, &entry);
-            if is_known && (is_wrong || has_other_date()) {
-                return None; // S2.5: the node has corrected its date, or evicted it.
+            // A file of Mles 0.6.0 can have other positions in its window than in its archive. The search
+            // is too slow for each of the evicted messages that an ordinary refill restores.
+            if message_ts.is_some()
+                && channel.has_accepted(uid, &entry)
+                && !channel.history.losses.reach(&entry)
+                && channel.history.has_other_date(&entry)
+            {
+                return None;
             }
             channel.last_ts = channel.last_ts.max(entry.ts);
             channel.archive.known_from = channel.archive.known_from.min(entry.ts);
@@ -116,14 +115,9 @@ impl Node {
                 channel.seq_at_creation = channel.seq_at_creation.min(entry.seq - 1);
                 channel.seq = channel.seq.max(entry.seq);
             } else {
-                let rising = channel
+                channel
                     .versions
                     .record(entry.origin, entry.seq, entry.ts, most);
-                // Either server may have corrected dates, so the origin's earlier messages can have later dates here.
-                if corrects_dates && !is_known {
-                    is_raised = rising > entry.ts;
-                    entry.entry.ts = rising;
-                }
             }
             // V3.1
             if is_deleted {
@@ -147,9 +141,6 @@ impl Node {
             }
             Some((for_links, dropped))
         });
-        if let Some(calendar) = &mut self.cx.calendar {
-            calendar.has_corrected |= is_raised;
-        }
         if let Some((Some(entry), dropped)) = restored.flatten() {
             let (links, cx) = (&mut self.peering.links, &mut self.cx);
             links.mark_ready(cx, group, &entry, None, &dropped); // S1.3

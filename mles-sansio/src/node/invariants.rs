@@ -23,8 +23,7 @@ use core::hash::Hash;
 
 use siphasher::sip128::{Hasher128, SipHasher24};
 
-use crate::api::limits::AHEAD_MAX;
-use crate::api::{GroupId, Now};
+use crate::api::Now;
 #[cfg(debug_assertions)]
 use crate::context::Deadline;
 use crate::node::Node;
@@ -51,15 +50,9 @@ impl Node {
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
         expiry.hash(&mut hasher);
-        let mut clock = self.cx.wall_clock.clone();
+        let mut clock = self.cx.clock.clone();
         clock.observe(now);
-        let paused_until = clock.expiry_paused_until(self.cx.config.history_expiry);
-        paused_until.micros_since(now.mono).hash(&mut hasher);
-        let latest_right = now.unix.saturating_add(AHEAD_MAX);
-        let mut channels = self.cx.channels.iter_from(GroupId(0));
-        if channels.any(|(_, channel)| channel.last_ts > latest_right) {
-            clock.trusted_in(now).hash(&mut hasher);
-        }
+        clock.peek().wrapping_sub(now.unix).hash(&mut hasher);
         hasher.finish128().as_u128()
     }
 
@@ -85,8 +78,7 @@ impl Node {
         let needed = self.sessions.check(&self.cx)
             + self.peering.check(&self.cx.config.peering)
             + self.bridges.check()
-            + usize::from(self.cx.expiry_at.is_some())
-            + usize::from(self.cx.calendar.is_some());
+            + usize::from(self.cx.expiry_at.is_some());
         let timers = self.cx.out.timers.iter();
         let armed = timers
             .filter(|(_, timer)| !matches!(timer, Deadline::Work(_)))

@@ -40,8 +40,8 @@ impl Node {
     ///
     /// The work of a step is bounded: one pass over the history of a channel, and [`BATCH`](crate::BATCH) each of
     /// timers, evictions and headers that wait (A4.5). Remaining work is due at once, as a timeout.
-    /// Only a shutdown, new rules, a kick, the expiry of a session's key (A6.1), a correction
-    /// of dates (V8.3) and a change of the node id (S1.4) visit every connection.
+    /// Only a shutdown, new rules, a kick, the expiry of a session's key (A6.1) and a change
+    /// of the node id (S1.4) visit every connection.
     pub fn step(&mut self, now: Now, input: impl Into<Input>) -> Outputs<'_> {
         self.handle_input(now, input.into());
         Outputs(&mut self.cx.out.queue)

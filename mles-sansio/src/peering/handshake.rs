@@ -87,10 +87,15 @@ impl Peering {
         if handshake.uid == cx.node_id {
             return Err(Violation::PeerLoop);
         }
-        if handshake.ts.saturating_add(CLOCK_SKEW_MAX) < cx.now.unix {
+        let compares_clocks = handshake
+            .offers
+            .counter
+            .and(Offers::of_node(cx).counter)
+            .is_none(); // V8.5
+        if compares_clocks && handshake.ts.saturating_add(CLOCK_SKEW_MAX) < cx.now.unix {
             return Err(Violation::PeerClockBehind);
         }
-        if handshake.ts > cx.now.unix.saturating_add(CLOCK_SKEW_MAX) {
+        if compares_clocks && handshake.ts > cx.now.unix.saturating_add(CLOCK_SKEW_MAX) {
             return Err(Violation::PeerClockAhead);
         }
         if handshake.path.len() > PATH_MAX {
@@ -111,7 +116,10 @@ impl Peering {
             max: cx.config.peering.max_payload,
             probe,
             offers: match probe {
-                true => Offers::default(),
+                true => Offers {
+                    counter: Offers::of_node(cx).counter,
+                    ..Offers::default()
+                },
                 false => Offers::of_node(cx),
             },
         };
@@ -218,6 +226,7 @@ impl Peering {
             max_payload: handshake.max,
             peer_clock: handshake.ts,
             own_clock: cx.now.unix,
+            clocks_read_at: cx.now.mono,
             path: match upstream {
                 true => handshake.path.clone(), // R1.5
                 false => Vec::new(),
@@ -235,6 +244,7 @@ impl Peering {
             scan: None,
             writing: false,
             retained_bytes: 0,
+            counter: None,
             deletions: None,
             names: None,
             repair: None,

@@ -51,6 +51,7 @@ impl Peering {
             .timers
             .arm(link.keep_alive_at, Deadline::KeepAlive(conn));
         cx.out.emit(Output::Ping { conn });
+        self.links.share_counter_on(cx, conn);
         self.links.check_fetch_deadline(cx, conn);
     }
 }

@@ -23,6 +23,7 @@ mod outgoing;
 mod recheck;
 
 use channel_sync::ChannelSync;
+pub use ext::counter::PeerClock;
 use link::Link;
 use recheck::RecheckQueue;
 
@@ -82,6 +83,13 @@ impl Links {
     pub(crate) fn nodes(&self) -> impl ExactSizeIterator<Item = (NodeId, bool)> {
         let links = self.by_conn.iter();
         links.map(|(conn, link)| (link.node_id, self.upstream != Some(*conn)))
+    }
+
+    pub(crate) fn peer_clocks<'a>(
+        &'a self,
+        cx: &'a Context,
+    ) -> impl Iterator<Item = PeerClock> + 'a {
+        self.by_conn.values().map(|link| link.peer_clock(cx))
     }
 
     pub(crate) fn nodes_without_deletions(&self) -> impl Iterator<Item = NodeId> {

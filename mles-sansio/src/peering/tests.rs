@@ -43,7 +43,7 @@ impl End {
         cx.channels.update(self.room, |it| {
             let (uid, frame, sent) = ("bob".into(), text.into(), None);
             it.accept_own(
-                cx.now,
+                (&mut cx.clock, cx.now.unix),
                 cx.node_id,
                 NewMessage {
                     uid,

@@ -7,7 +7,7 @@ use super::Preview;
 use crate::Arc;
 use crate::alert::sequence::{State, Version};
 use crate::alert::{self, Alert, Captioned, Priority, Reaction};
-use crate::api::{Entry, Kind};
+use crate::api::{Kind, Record};
 
 const PREVIEW_CHARS: usize = 200;
 
@@ -31,6 +31,7 @@ pub(super) enum Manner {
 pub(super) struct Shown {
     pub(super) preview: Arc<Preview>,
     pub(super) ts: u64,
+    pub(super) date: u64,
 }
 
 pub(super) struct Message {
@@ -43,7 +44,7 @@ pub(super) struct Message {
 }
 
 impl Message {
-    pub(super) fn read(entry: &Entry) -> Self {
+    pub(super) fn read(entry: &Record) -> Self {
         let payload = &entry.frame.payload;
         let mut text = match entry.frame.kind {
             Kind::Text => ends(payload),
@@ -80,7 +81,11 @@ impl Message {
             replaces: update.and_then(|update| update.first),
         };
         let (preview, ts) = (Arc::new(preview), entry.ts);
-        let shown = Shown { preview, ts };
+        let shown = Shown {
+            preview,
+            ts,
+            date: entry.date(),
+        };
         Self {
             shown,
             manner,

@@ -15,6 +15,7 @@ use super::message::{Manner, Message};
 use super::services::host_of;
 use super::{Cause, Input, Notification, Output, Services, Stored, Subscription};
 use crate::Arc;
+use crate::access::Floor;
 use crate::access::Rules;
 use crate::api::limits::BATCH;
 use crate::api::{ConnId, GroupId, Instant, Key, Name, Record};
@@ -155,8 +156,8 @@ impl Subscribers {
             return None;
         }
         let stored = Stored {
-            // The time stamp that the announcement will get (M3.1).
-            joined: cx.now.unix.max(channel.last_timestamp(cx.now) + 1),
+            // The position that the announcement will get (M3.1).
+            joined: cx.clock.peek(),
             person,
             only_mentions: request.only_mentions,
             ..Arc::new(subscription).into()
@@ -216,7 +217,7 @@ impl Subscribers {
             return;
         }
         // V5.7: a peer's archive may supply the messages of months.
-        if cx.now.unix.saturating_sub(it.ts) > NEWS_AGE_MAX {
+        if cx.now.unix.saturating_sub(it.date()) > NEWS_AGE_MAX {
             return;
         }
         let channel = cx.channels.get(group).map_or("", |channel| &channel.name);
@@ -322,14 +323,16 @@ impl Subscribers {
 
     /// Notifies a device if there is something new. Otherwise the device becomes idle.
     fn notify(&mut self, cx: &Context, id: DeviceId) {
-        let from = self.hidden_before(cx, &self.devices[&id]);
+        let floor = self.floor(cx, &self.devices[&id]);
         let (Some(device), Some(audience)) =
             (self.devices.get_mut(&id), self.audiences.get_mut(&id.1))
         else {
             panic!("a device that is due has a subscription");
         };
         let count = device.messages(audience) - device.seen;
-        let latest = device.latest(audience).filter(|it| it.ts >= from); // V4.5
+        let latest = device
+            .latest(audience)
+            .filter(|it| floor.admits_at(it.ts, it.date)); // V4.5
         let latest = latest.filter(|_| count > device.notified);
         // Only a mention wakes a device that wants nothing else.
         let idle = device.mentions.is_none().then(|| id.0.clone());
@@ -354,7 +357,7 @@ impl Subscribers {
     }
 
     /// The device may not read older messages (V4.5).
-    fn hidden_before(&self, cx: &Context, device: &Device) -> u64 {
+    fn floor(&self, cx: &Context, device: &Device) -> Floor {
         let Subscription { uid, channel, .. } = &*device.stored.subscription;
         let decide = |it: &Arc<Rules>| {
             it.decide(device.key.as_ref(), uid, channel, cx.now.unix)
@@ -363,7 +366,7 @@ impl Subscribers {
         self.rules
             .as_ref()
             .and_then(decide)
-            .map_or(0, |grant| grant.from)
+            .map_or(Floor::default(), |grant| grant.floor())
     }
 
     /// The key with which a stored subscription was made, if the server knows it.

@@ -128,11 +128,11 @@ impl Sessions {
         waits: bool,
     ) {
         let conn = joiner.conn;
-        let hidden_before = joiner.hidden_before();
+        let floor = joiner.floor();
         let mut session = Session::new(cx, group, &mut joiner);
         self.start_extensions(cx, &mut session, &joiner);
         let seq_at_join = cx.channels.update(group, |channel| {
-            channel.members.insert(&session.member(conn), hidden_before);
+            channel.members.insert(&session.member(conn), floor);
             if waits {
                 channel.waiting.start(conn);
             }

@@ -59,7 +59,7 @@ struct Watched {
     is_exact: bool,
     state: State,
     /// The time of its newest message.
-    newest: Option<u64>,
+    newest: Option<(u64, u64)>,
     deadline: Instant,
     /// Its key in the queue, unless it is silent.
     queued: Instant,
@@ -96,7 +96,11 @@ impl Watches {
             return;
         };
         let watched = expectations.rules.iter().filter(|(_, it)| it.is_some());
-        let scope = Scope::new(watched.map(|(it, _)| (it.clone(), 0)).collect());
+        let scope = Scope::new(
+            watched
+                .map(|(it, _)| (it.clone(), Default::default()))
+                .collect(),
+        );
         self.expectations = Some(expectations);
         cx.channels.observe(GroupId::SILENCE, &scope);
         for name in scope.exact_names() {
@@ -115,7 +119,7 @@ impl Watches {
             return;
         };
         if it.state == State::Fine {
-            let state = match it.newest > Some(since) {
+            let state = match it.newest.is_some_and(|(_, date)| date > since) {
                 true => State::Back(since),
                 false => State::Silent(since),
             };
@@ -177,23 +181,32 @@ impl Watches {
         emit(cx, Output::Forgotten(name));
     }
 
-    /// A channel that the rules may match has a message of this time. The message may be old.
-    pub(crate) fn note_message(&mut self, cx: &mut Context, name: &Name, ts: u64) {
+    /// A channel that the rules may match has a message with this position and date. The message may be old.
+    pub(crate) fn note_message(&mut self, cx: &mut Context, name: &Name, (ts, date): (u64, u64)) {
         if !self.by_name.contains_key(name) && self.add(cx, name) {
             emit(cx, Output::Watching(Watch::new(name.clone(), None)));
         }
-        let Some(it) = self.by_name.get_mut(name).filter(|it| it.newest < Some(ts)) else {
+        let Some(it) = self
+            .by_name
+            .get_mut(name)
+            .filter(|it| it.newest < Some((ts, date)))
+        else {
             return;
         };
-        let age = Duration::from_micros(cx.now.unix.saturating_sub(ts));
+        // The counter does not show how long the server was down.
+        let is_of_run = ts > cx.clock.started;
+        let age = Duration::from_micros(match is_of_run {
+            true => cx.clock.counter().saturating_sub(ts),
+            false => cx.now.unix.saturating_sub(date),
+        });
         let left = it.expected.saturating_sub(age);
-        it.deadline = match it.newest.replace(ts) {
+        it.deadline = match it.newest.replace((ts, date)) {
             None => cx.now.mono + left.max(it.expected.min(START_GRACE)),
             Some(_) => it.deadline.max(cx.now.mono + left),
         };
         let (deadline, is_early) = (it.deadline, it.deadline < it.queued);
         match it.state {
-            State::Silent(since) if ts > since && !left.is_zero() => {
+            State::Silent(since) if (is_of_run || date > since) && !left.is_zero() => {
                 self.set_state(cx, name, State::Back(since));
             }
             State::Fine if is_early => self.enqueue(cx, name, deadline),
@@ -246,7 +259,7 @@ impl Watches {
             }
             State::Fine | State::Silent(_) => {
                 let began = cx.now.unix.saturating_sub(api::micros(it.expected));
-                let since = it.newest.unwrap_or(began.min(NUMBER_MAX));
+                let since = it.newest.map_or(began.min(NUMBER_MAX), |(_, date)| date);
                 let lost = self.link_lost.filter(|lost| *lost >= since);
                 (Some(since), text::alarm(name, since, it.expected, lost))
             }

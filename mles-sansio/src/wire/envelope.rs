@@ -25,6 +25,9 @@ pub struct Envelope {
     pub uid: Name,
     /// When the message was accepted, in microseconds since 1970.
     pub ts: u64,
+    /// Its place in the history, by which messages are sorted. It equals `ts` unless some clock was
+    /// ahead (V8.2).
+    pub position: u64,
     /// The id of the message on its channel.
     pub id: EntryId,
     /// The number that the sender has for it (E3.3).
@@ -44,11 +47,15 @@ pub struct Seal {
 }
 
 impl Envelope {
-    /// From the fields `uid`, `ts`, `at` and `sent`.
-    pub(crate) fn from_fields([uid, ts, at, sent]: [Option<Value<'_>>; 4]) -> Option<Self> {
+    /// From the fields `uid`, `ts`, `at`, `sent` and `position`.
+    pub(crate) fn from_fields(
+        [uid, ts, at, sent, position]: [Option<Value<'_>>; 5],
+    ) -> Option<Self> {
+        let ts = ts?.into_number()?;
         Some(Self {
             uid: uid?.into_string()?.into(),
-            ts: ts?.into_number()?,
+            ts,
+            position: position.and_then(Value::into_number).unwrap_or(ts),
             id: EntryId::parse(&at?.into_string()?)?,
             sent: parse_sent(sent),
             seal: None,
@@ -67,6 +74,7 @@ impl Envelope {
         Self {
             uid,
             ts,
+            position: outer.map_or(ts, |outer| outer.position),
             id,
             sent,
             seal,
@@ -112,9 +120,10 @@ pub fn split(frame: &Frame) -> Option<Enveloped> {
     let end = frame.payload.iter().position(|byte| *byte == b'\n')?;
     let line = core::str::from_utf8(&frame.payload[..end]).ok()?;
     let names = [
-        "uid", "ts", "at", "sent", "accepted", "gap", "rights", "stored",
+        "uid", "ts", "at", "sent", "accepted", "gap", "rights", "stored", "position",
     ];
-    let [uid, ts, at, sent, accepted, gap, rights, stored] = json::members(line, names).ok()?;
+    let [uid, ts, at, sent, accepted, gap, rights, stored, position] =
+        json::members(line, names).ok()?;
     let Some(at) = at else {
         let (accepted, gap) = (accepted?.into_number()?, gap == Some(Value::Bool(true)));
         let rights = match rights.and_then(Value::into_string).as_deref() {
@@ -128,7 +137,7 @@ pub fn split(frame: &Frame) -> Option<Enveloped> {
             rights,
         });
     };
-    let envelope = Envelope::from_fields([uid, ts, Some(at), sent])?;
+    let envelope = Envelope::from_fields([uid, ts, Some(at), sent, position])?;
     if let Some(accepted) = accepted {
         let accepted = accepted.into_number()?;
         let is_unstored = stored == Some(Value::Bool(false));
@@ -212,7 +221,7 @@ pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights, more: &str) -> Fr
 fn with_common_fields<const N: usize>(record: &Record, rest: [&[u8]; N]) -> Vec<u8> {
     let (uid, id) = (json::escaped(&record.uid), record.id());
     let (ts, at) = (
-        Digits::decimal(record.ts),
+        Digits::decimal(record.date()),
         Digits::pair(id.server, 12, id.number),
     );
     let (uid, ts, at) = (uid.as_bytes(), ts.as_bytes(), at.as_bytes());
@@ -226,6 +235,10 @@ fn with_common_fields<const N: usize>(record: &Record, rest: [&[u8]; N]) -> Vec<
     bytes.extend_from_slice(br#","at":""#);
     bytes.extend_from_slice(at);
     bytes.push(b'"');
+    if record.other_date.is_some() {
+        bytes.extend_from_slice(br#","position":"#);
+        bytes.extend_from_slice(Digits::decimal(record.ts).as_bytes());
+    }
     rest.iter().for_each(|part| bytes.extend_from_slice(part));
     bytes
 }

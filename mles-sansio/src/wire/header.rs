@@ -116,6 +116,7 @@ impl Extensions {
             "stored",
             "last",
             "start",
+            "date",
             "stubs",
             "notices",
             "device",

@@ -55,6 +55,15 @@ pub enum LinkFrame {
         /// The channel.
         channel: Name,
     },
+    /// The sender's counter has jumped, or its clock was set (V8.5).
+    Counter {
+        /// The sender.
+        uid: NodeId,
+        /// Its counter.
+        counter: u64,
+        /// Its wall clock, in microseconds since 1970.
+        ts: u64,
+    },
     /// Precedes a message: the payload is the next frame (F1.3).
     Message(Label),
 }
@@ -91,6 +100,8 @@ pub struct Offers {
     pub repair: bool,
     /// Whether the sender is a replica. `None` if it lacks that extension (V10.1).
     pub replica: Option<bool>,
+    /// The counter, if the sender shares it (V8.5).
+    pub counter: Option<u64>,
 }
 
 /// Identifies the payload that follows on a link.
@@ -104,8 +115,10 @@ pub struct Label {
     pub origin: NodeId,
     /// Sequence number given by `origin` on this channel.
     pub seq: u64,
-    /// Time of acceptance at `origin`, in microseconds since 1970.
+    /// The position that `origin` has given it.
     pub ts: u64,
+    /// The date of its acceptance, if that differs (V8.2).
+    pub date: Option<core::num::NonZeroU64>,
     /// The number that the message's sender has for it (E3.6).
     pub sent: Option<Sent>,
 }

@@ -19,19 +19,22 @@ const RANGES_MAX: usize = 100;
 pub(crate) struct Request {
     pub(crate) last: Option<u64>,
     pub(crate) start: Option<u64>,
+    /// Messages with an earlier date are left out.
+    pub(crate) date: Option<u64>,
     pub(crate) stubs: Option<u64>,
     /// The client's STATE, if it asks for notices.
     pub(crate) notices: Option<String>,
 }
 
 impl Request {
-    /// From the fields `last`, `start`, `stubs` and `notices`. `None` if none of them is valid.
-    pub(crate) fn parse(fields: [Option<Value<'_>>; 4], has_entries: bool) -> Option<Box<Self>> {
-        let [last, start, stubs, notices] = fields;
+    /// From the fields `last`, `start`, `date`, `stubs` and `notices`. `None` if none of them is valid.
+    pub(crate) fn parse(fields: [Option<Value<'_>>; 5], has_entries: bool) -> Option<Box<Self>> {
+        let [last, start, date, stubs, notices] = fields;
         let number = |value: Option<Value<'_>>| value?.into_number();
         let request = Self {
             last: number(last),
             start: number(start).filter(|_| has_entries),
+            date: number(date).filter(|_| has_entries),
             stubs: number(stubs).filter(|_| has_entries),
             notices: notices.and_then(Value::into_string).filter(|_| has_entries),
         };

@@ -88,9 +88,9 @@ fn a_host_without_the_engine_goes_on_alone() {
     assert_eq!(net.messages(1), ["one"]);
 }
 
-/// The clock of alice's host is five hours ahead while she says one thing.
+/// F1.6: the clock of alice's host is five hours ahead while she says one thing. These hosts share no counter.
 #[test]
-fn a_wrong_clock_cuts_nobody_off() {
+fn a_wrong_clock_only_delays_messages() {
     let mut net = world(&[]);
     let carol = net.join(2, "carol", "room");
     net.settle(1);
@@ -100,6 +100,8 @@ fn a_wrong_clock_cuts_nobody_off() {
     net.set_clock(0, 0);
     net.settle(40);
     alice_says(&mut net, "two");
+    assert_eq!(net.messages(carol), [""; 0]);
+    net.settle(4 * 3600);
     for client in [1, carol] {
         assert_eq!(net.messages(client), ["one", "two"]);
     }

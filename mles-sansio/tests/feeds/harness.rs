@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
-use mles_sansio::history::{StoredState, StoredTime};
+use mles_sansio::history::StoredState;
 use mles_sansio::publish::Caller;
 use mles_sansio::{Config, Event, Frame, GroupId, Input, Key, Name, Output, Record, auth, silence};
 use serde_json::{Value, json};
@@ -73,11 +73,6 @@ impl Server {
 
     /// Starts another node with the same store, after a pause.
     pub(super) fn restart(&mut self, pause: Duration) {
-        self.restart_with_time(pause, None);
-    }
-
-    /// The same, with what the store knows of the time.
-    pub(super) fn restart_with_time(&mut self, pause: Duration, time: Option<StoredTime>) {
         let seed = mles_sansio::Seed([u8::try_from(self.records.len() % 7).unwrap(); 32]);
         let mut world = World::seeded(self.world.node.config().clone(), &seed);
         world.now.unix = self.world.now.unix;
@@ -85,7 +80,6 @@ impl Server {
         let watches = self.watches.values().cloned().collect();
         let stored = StoredState {
             watches,
-            time,
             ..StoredState::default()
         };
         world.restore_state(stored, self.records.clone());

@@ -38,32 +38,20 @@ fn a_feed_gets_nothing_from_before_its_key() {
     assert_eq!(server.take(conn), "ok a=3");
 }
 
-/// Z3.2, V8.3
+/// Z3.1, V8.2
 #[test]
-fn a_guests_feed_keeps_its_cursor_while_the_dates_are_doubted() {
-    let mut guest = rule("guest", "*");
-    guest.from = Some(START);
+fn a_cursor_that_is_a_time_selects_by_date() {
+    const DAY: u64 = 24 * 60 * 60 * 1_000_000;
     let mut server = Server::new(config(9));
+    server.world.now.unix += DAY;
+    server.post("b=0");
+    server.world.now.unix -= DAY;
     server.post("a=1");
-    let (_, cursor) = server.replay("*", json!({}));
+    server.world.advance(MINUTE);
+    let cursor = mles_sansio::feed::Cursor::at_time(server.world.now.unix).to_string();
     server.post("a=2");
-
-    let right_time = server.world.now.unix;
-    server.world.now.unix -= 2 * 60 * 60 * 1_000_000;
-    let trusted = Some(history::TrustedTime::at(right_time));
-    server.restart_with_time(MINUTE, Some(history::StoredTime { trusted, newest: 0 }));
-    server.set_rules(vec![guest]);
-    let without_cursor = server.feed("guest", "*", json!({}));
-    assert_eq!(server.take(without_cursor), "gap");
-    let without_replay = server.feed("guest", "*", json!({"watch": 0}));
-    assert_eq!(server.take(without_replay), "ok");
-    let resumed = server.feed("guest", "*", json!({"cursor": cursor}));
-    assert_eq!(server.take(resumed), "gap");
-    assert_eq!(server.cursors[&resumed], cursor);
-
-    server.world.now.unix = right_time + 1_000_000;
-    let resumed = server.feed("guest", "*", json!({"cursor": cursor}));
-    assert_eq!(server.take(resumed), "ok a=2");
+    let feed = server.feed("all", "a", json!({"cursor": cursor}));
+    assert_eq!(server.take(feed), "ok a=2");
 }
 
 /// Z2.2, Z3.3

@@ -236,17 +236,18 @@ fn a_notice_precedes_a_late_message_whose_number_does_not_rise() {
     }
 }
 
-/// V8.5
+/// V8.4
 #[test]
-fn a_cursor_from_a_wrong_clock_causes_a_gap() {
+fn a_cursor_above_the_counter_causes_a_gap() {
     const YEAR: u64 = 365 * 24 * 60 * 60 * 1_000_000;
+    let mut earlier = Server::new(9);
+    let first = feed(&mut earlier, ROOM, 9);
+    earlier.world.now.unix += YEAR;
+    earlier.post("m1");
+    let cursor = earlier.envelope_with(first, "at")["cursor"].take();
+
     let mut server = Server::new(9);
-    server.restore_time(None, 0, &[]);
-    let first = feed(&mut server, ROOM, 9);
-    server.world.now.unix += YEAR;
-    server.post("m1");
-    let cursor = server.envelope_with(first, "at")["cursor"].take();
-    server.world.now.unix -= YEAR;
+    feed(&mut server, ROOM, 9);
     server.post("m2");
     let auth = format!(
         "{:x}",

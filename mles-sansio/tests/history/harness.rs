@@ -7,7 +7,7 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{
     self, Archive, Deletion, Fetch, Fetched, RepairRole, Restored, Retention, Retentions,
-    StoredStamps, StoredState, StoredTime, TrustedTime,
+    StoredStamps, StoredState, StoredTime,
 };
 use mles_sansio::publish::Caller;
 use mles_sansio::{
@@ -158,15 +158,13 @@ impl Server {
         self.world.restore_state(stored, messages)
     }
 
-    /// Restores what a store knows of the time, and its messages.
-    pub(super) fn restore_time(
-        &mut self,
-        trusted: Option<TrustedTime>,
-        newest: u64,
-        records: &[Record],
-    ) {
+    /// Restores the highest position of a store, and its messages.
+    pub(super) fn restore_time(&mut self, highest: u64, records: &[Record]) {
         let stored = StoredState {
-            time: Some(StoredTime { trusted, newest }),
+            time: StoredTime {
+                highest,
+                ..StoredTime::default()
+            },
             ..StoredState::default()
         };
         self.restore_state(stored, records);
@@ -432,6 +430,9 @@ impl Server {
             json!({"uid": uid, "channel": ROOM, "node": node, "seq": it.seq, "ts": it.ts});
         if let Some(sent) = it.sent {
             label["sent"] = sent.to_string().into();
+        }
+        if let Some(date) = it.other_date {
+            label["date"] = date.get().into();
         }
         self.step(text(peer.conn, &label.to_string()));
         self.step(text(peer.conn, &text_of(&it.frame)));

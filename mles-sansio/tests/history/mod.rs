@@ -6,7 +6,6 @@ mod catch_up;
 mod clocks;
 mod copies;
 mod deletion;
-mod doubted_dates;
 mod feeds;
 mod gaps;
 mod harness;

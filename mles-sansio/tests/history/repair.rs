@@ -1,7 +1,7 @@
 //! The frames of repair between archives (`spec/repair.md`). The test plays the peer.
 
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Loss, Output, Retention, TrustedTime};
+use mles_sansio::history::{Input, Loss, Output, Retention};
 use mles_sansio::{BATCH, ConnId, Ending, Event, Record, Sent, envelope};
 use serde_json::{Value, json};
 
@@ -304,12 +304,12 @@ fn a_copy_from_the_future_holds_up_no_other_copy() {
     assert_eq!(server.store.holes[0].seq, 2);
 }
 
-/// V8.2, V9.19
+/// V8.1
 #[test]
 fn a_clock_that_is_behind_does_not_misdate_the_holes_of_a_supplier() {
     let mut server = archive(&[1], &[]);
     let later = 2 * HOUR.as_micros() as u64;
-    server.restore_time(Some(TrustedTime::at(START + later)), START + 1, &[]);
+    server.restore_time(START + later, &[]);
     let (peer, _) = asking(&mut server);
     let holes = format!("00000000000a.2.{}", START + later);
     server.tell(peer, copies(1, "", &holes));

@@ -1,7 +1,7 @@
 //! The state that a node gets from its store (spec: V2.5, V2.6).
 
 use mles_sansio::history::{
-    Deletion, GeneralLoss, Input, Loss, Retention, StoredStamps, StoredState, TrustedTime,
+    Deletion, GeneralLoss, Input, Loss, Retention, StoredStamps, StoredState,
 };
 use mles_sansio::{Config, Frame, Sent, envelope};
 use serde_json::json;
@@ -104,7 +104,7 @@ fn the_result_reports_an_eviction_by_the_limit_on_all_histories() {
 #[test]
 fn a_new_date_follows_the_stored_ones() {
     let (mut server, newest) = (Server::new(9), START + DAY);
-    server.restore_time(Some(TrustedTime::at(newest)), newest, &[record(A, 1, DAY)]);
+    server.restore_time(newest, &[record(A, 1, DAY)]);
     assert!(server.post("m1")[0].ts > newest);
     assert_eq!(server.window(), "a1 m1");
 }

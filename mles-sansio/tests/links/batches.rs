@@ -23,6 +23,7 @@ fn summary(frames: &[String]) -> Vec<String> {
             LinkFrame::Done { channel, .. } => format!("done {channel}"),
             LinkFrame::Leave { channel, .. } => format!("leave {channel}"),
             LinkFrame::Path { turn, .. } => format!("path {turn}"),
+            LinkFrame::Counter { .. } => "counter".into(),
             LinkFrame::Handshake(_) => "handshake".into(),
         });
     }

@@ -152,20 +152,20 @@ impl Model {
         });
     }
 
-    /// Called before each event. L1.3: if the wall clock jumped by an hour, nothing expires for 30
-    /// days.
+    /// Called before each event. L1.3: the node counts running time, so nothing has to expire for 30
+    /// days after the wall clock has jumped forward.
     pub(crate) fn look(&mut self) {
         let Some((mono, unix)) = self.seen.replace((self.mono, self.unix)) else {
             return;
         };
         let right = unix + (self.mono - mono);
-        if self.unix >= right + 3_600 * SECOND {
-            self.held_until = mono + 2_592_000 * SECOND;
+        if self.unix > right {
+            self.held_until = self.mono + 2_592_000 * SECOND;
         }
     }
 
     fn is_old(&self, channel: &Channel) -> bool {
-        channel.last + 2_592_000 * SECOND <= self.unix && self.held_until <= self.mono
+        channel.last + 2_592_000 * SECOND <= self.unix
     }
 
     /// The node reports that a channel expired: checks that it was due (L1.3, L1.5).
@@ -180,7 +180,9 @@ impl Model {
     pub(crate) fn overdue(&self) -> Vec<String> {
         let members = self.members();
         let channels = self.channels.iter().filter(|(name, channel)| {
-            self.is_old(channel) && !members.values().any(|(_, channel)| channel == *name)
+            self.is_old(channel)
+                && self.held_until <= self.mono
+                && !members.values().any(|(_, channel)| channel == *name)
         });
         channels.map(|(name, _)| name.clone()).collect()
     }

@@ -44,7 +44,7 @@ pub(crate) struct Model {
     floor: Micros,
     /// Both clocks at the last event.
     seen: Option<(Micros, Micros)>,
-    /// Nothing expires before that.
+    /// Nothing has to expire before that.
     held_until: Micros,
 }
 

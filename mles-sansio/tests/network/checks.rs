@@ -108,9 +108,9 @@ impl Run {
                 .collect();
             let limit = self.world.limits.iter().min().copied().unwrap_or(0);
             let max = self.world.maxes.iter().min().copied().unwrap_or(0);
-            // S2.5: such messages have other dates now, and maybe another order.
+            // F1.6: such messages wait, and may have displaced others on their own node.
             let latest_right = self.net.now(0).unix + HOUR;
-            let is_corrected = accepted.values().any(|entry| entry.ts > latest_right);
+            let has_waiting = accepted.values().any(|entry| entry.ts > latest_right);
             for entry in accepted.values() {
                 // Whether it is among the newest of all accepted messages.
                 let announces = |entry: &Entry| !entry.frame.payload.starts_with(b"m ");
@@ -127,7 +127,9 @@ impl Run {
                 if count >= limit || announces(entry) && !latest || large {
                     continue;
                 }
-                if is_corrected && (announces(entry) || accepted.len() > limit) {
+                if entry.ts > latest_right - HOUR / 60
+                    || has_waiting && (announces(entry) || accepted.len() > limit)
+                {
                     continue;
                 }
                 let same = |other: &Entry| (other.origin, other.seq) == (entry.origin, entry.seq);

@@ -74,13 +74,19 @@ impl Recorder {
 
     /// Makes a step, and panics if its outputs are wrong.
     pub(crate) fn step(&mut self, now: Now, input: Input) -> Vec<Output> {
+        let counter = self
+            .node
+            .config()
+            .archive
+            .as_ref()
+            .map(|_| self.node.counter(now));
         let outputs: Vec<_> = self.node.step(now, input.clone()).collect();
         let step = Step {
             now,
             input,
             outputs: outputs.clone(),
         };
-        self.permissions.check(&step);
+        self.permissions.check(&step, counter);
         answers::check(&step, self.node.config());
         for output in &outputs {
             if let Output::Store {

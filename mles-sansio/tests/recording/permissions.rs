@@ -50,8 +50,10 @@ impl User {
 }
 
 impl Permissions {
-    pub(super) fn check(&mut self, step: &Step) {
-        self.unix = step.now.unix;
+    pub(super) fn check(&mut self, step: &Step, counter: Option<u64>) {
+        // V8.3: the years from 2020 to 2099.
+        let is_set = (1_577_836_800..4_102_444_800).contains(&(step.now.unix / 1_000_000));
+        self.unix = counter.filter(|_| !is_set).unwrap_or(step.now.unix);
         if let Input::SetRules(rules) = &step.input {
             self.rules = Some(rules.clone());
         } else if let Input::Event(Event::Opened { conn, .. }) = step.input {

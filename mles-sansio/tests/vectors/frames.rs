@@ -38,6 +38,7 @@ fn described(frame: &Frame) -> Option<Value> {
         LinkFrame::Leave { uid, channel } => {
             json!({"is": "leave", "uid": name(uid), "channel": &**channel})
         }
+        LinkFrame::Counter { .. } => return None,
         LinkFrame::Message(it) => json!({
             "is": "message", "uid": &*it.uid, "channel": &*it.channel, "node": name(&it.origin),
             "seq": it.seq, "ts": it.ts,

@@ -24,6 +24,12 @@ class Entry:
     payload: str | bytes
     is_unstored: bool = False
     """Whether a receipt says that its message is too large for the history (V7.5)."""
+    other_position: int | None = None
+
+    @property
+    def position(self) -> int:
+        """Its place in the history, which equals its date `ts` unless some clock was ahead (V8.2)."""
+        return self.other_position or self.ts
 
     @property
     def id(self) -> str:
@@ -57,7 +63,8 @@ def split(frame: str | bytes) -> tuple[dict[str, Any], Entry | None]:
     if not isinstance(uid, str) or ts is None or found is None or not 0 < (number := int(found[2])) < 2**53:
         raise Violation("an envelope has no valid sender, time or id")
     sent = sent if isinstance(sent, str) else None
-    return fields, Entry(uid, ts, found[1], number, sent, accepted, payload, fields.get("stored") is False)
+    is_unstored, position = fields.get("stored") is False, whole_number(fields.get("position"))
+    return fields, Entry(uid, ts, found[1], number, sent, accepted, payload, is_unstored, position)
 
 
 def is_announcement(payload: str | bytes, channel: str, uid: str | None) -> bool:

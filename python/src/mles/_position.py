@@ -20,8 +20,8 @@ _DAMAGED = "the position is damaged: pass the unchanged text of client.position"
 
 _Highest = dict[str, tuple[int, int]]
 
-Place = str | tuple[int | None, str, _Highest]
-"""A position that never changes: a text, or the start, the notices and the highest entry of each server."""
+Place = str | tuple[int | None, dict[str, object], _Highest]
+"""A position that never changes: a text, or the start, further fields and the highest entry of each server."""
 
 
 def text_of(place: Place, channel: str) -> str:
@@ -31,9 +31,11 @@ def text_of(place: Place, channel: str) -> str:
     return to_json({"channel": channel} | next(_resuming_fields(*place, _MAX_SERVERS_IN_TEXT)))
 
 
-def _resuming_fields(start: int | None, notices: str, highest: _Highest, most: int) -> Iterator[dict[str, object]]:
+def _resuming_fields(
+    start: int | None, further: dict[str, object], highest: _Highest, most: int
+) -> Iterator[dict[str, object]]:
     """Yields the fields with `most` servers, and then shorter and shorter alternatives."""
-    fields: dict[str, object] = {"notices": notices} if start is None else {"notices": notices, "start": start}
+    fields = further | ({} if start is None else {"start": start})
     newest_first = sorted(highest.items(), key=lambda item: item[1][1])[::-1]
     ids = [f"{server}.{number}" for server, (number, _) in newest_first]
     for count in range(min(len(ids), most), -1, -1):
@@ -48,10 +50,11 @@ class ChannelPosition:
 
     def __init__(self, last: int | None, start: int | None) -> None:
         self.start = start
+        self._date = start  # V1.2: `start` can become a position, but this stays a date.
         self.notices = ""
         self._last = last
         self._is_answered = False
-        self._highest: _Highest = {}  # The number and time. The server heard last comes last.
+        self._highest: _Highest = {}  # The number and position. The server heard last comes last.
         self._undated: list[str] = []  # The servers of a stored position, which contains no times.
         self._sent = Recent(_MAX_SENT)
         self._restored: Runs = ()
@@ -70,21 +73,26 @@ class ChannelPosition:
         if stored_channel != channel:
             raise ValueError("the position belongs to another channel")
         self.start, self.notices, self._is_answered = start, notices, True
+        self._date = whole_number(fields.get("date"))
         for server, number in (word.split(".") for word in reversed(words)):
             self._highest[server] = int(number), -1
         self._undated = list(self._highest)
         self._restored = runs_in(text)
 
     @property
+    def _further_fields(self) -> dict[str, object]:
+        return {"notices": self.notices} if self._date is None else {"notices": self.notices, "date": self._date}
+
+    @property
     def place(self) -> Place | None:
-        return (self.start, self.notices, self._highest.copy()) if self._is_answered else None
+        return (self.start, self._further_fields, self._highest.copy()) if self._is_answered else None
 
     def header_fields(self) -> Iterator[dict[str, object]]:
         """Yields the fields for the next header, and then shorter and shorter alternatives."""
         if self._is_answered:
-            yield from _resuming_fields(self.start, self.notices, self._highest, _MAX_SERVERS_IN_HEADER)
+            yield from _resuming_fields(self.start, self._further_fields, self._highest, _MAX_SERVERS_IN_HEADER)
         else:
-            fields = {"notices": self.notices, "start": self.start, "last": self._last}
+            fields = self._further_fields | {"start": self.start, "last": self._last}
             yield {name: value for name, value in fields.items() if value is not None}
 
     def answered(self, answer: dict[str, Any]) -> None:
@@ -100,9 +108,9 @@ class ChannelPosition:
             return False
         while self._undated:  # Their entries precede the first entry after the position.
             server = self._undated.pop()
-            self._highest[server] = self._highest[server][0], entry.ts - 1
+            self._highest[server] = self._highest[server][0], entry.position - 1
         self._highest.pop(entry.server, None)
-        self._highest[entry.server] = entry.number, entry.ts
+        self._highest[entry.server] = entry.number, entry.position
         return entry.sent is None or (self._sent.add(entry.sent) and not contains(self._restored, entry.sent))
 
 

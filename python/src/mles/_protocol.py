@@ -403,7 +403,7 @@ class Protocol:
         session.is_gap_suspected = False
         age = self._age(session, entry)
         if session.is_replaying and not session.has_start:  # The server has ignored `last` and `start`.
-            is_too_old = entry is not None and entry.ts < (self._position.start or 0)
+            is_too_old = entry is not None and entry.position < (self._position.start or 0)
             if is_too_old or (age is Age.HISTORY and self.options.last == 0):
                 return None
         message: Message | None

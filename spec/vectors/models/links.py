@@ -292,22 +292,6 @@ class Links:
                     lane.woken = False
                     self.serve(link, lane, self.channels[name])
 
-    def correct_dates(self, channel):
-        """S2.5"""
-        right, ahead = self.now + HOUR, channel.last_ts - self.now
-        floor = max((entry.ts for entry in channel.entries if entry.ts <= right), default=0)
-
-        def date(ts):
-            return ts if ts <= right else min(max(ts - ahead, floor), right)
-        lanes = [link.lanes[channel.name] for link in self.links() if channel.name in link.lanes]
-        for entry in set(channel.entries).union(*(lane.extra for lane in lanes)):
-            entry.ts = date(entry.ts)
-        channel.entries.sort(key=Entry.order)
-        channel.last_ts, channel.own_ts, channel.floor = map(date, (channel.last_ts, channel.own_ts, channel.floor))
-        for newest in channel.seen.values():
-            newest[1] = date(newest[1])
-        self.at(self.time, lambda: self.wake(channel))
-
     def have(self, channel):
         """C1.4"""
         own = {self.uid: channel.seq} if channel.seq else {}
@@ -331,9 +315,6 @@ class Links:
             if entry.seq <= lane.told.get(entry.origin, 0):
                 continue
             if entry.ts > self.now + HOUR:
-                if self.latest > self.now + HOUR or self.time - self.jumped_at >= HOUR:
-                    self.correct_dates(channel)
-                    return self.serve(link, lane, channel)
                 early = True  # F1.6
 
                 def again():

@@ -27,7 +27,6 @@ class Node(Links, Tree):
         self.takes_peers = peer_key is not None or open_peering  # O1.5
         self.max, self.limit, self.channel_bytes, self.history_bytes = max_payload, limit, channel_bytes, history_bytes
         self.time, self.clock = 0, clock
-        self.latest, self.jumped_at = clock, 0  # S2.5
         self.connections, self.channels, self.timers, self.actions = {}, {}, [], []
         self.seq_floor = self.ts_floor = self.armed = 0  # S2.3
         self.last_sent = {}  # E3.5: (channel, SENDER) → number
@@ -43,8 +42,6 @@ class Node(Links, Tree):
         """One event; gives what is to be done, in order."""
         self.actions = []
         name = next(iter(event))
-        if name != "clock":
-            self.latest = max(self.latest, self.now)
         getattr(self, "on_" + name)(**event)
         self.read_unread()
         self.tidy()
@@ -73,7 +70,6 @@ class Node(Links, Tree):
                 raise DependsOnDraw(f"{self.uid} at {until}: between {timer[0]} and {timer[2]}")
             self.timers.remove(timer)
             self.time = max(self.time, timer[2])
-            self.latest = max(self.latest, self.now)
             timer[3]()
             self.read_unread()
             self.tidy()
@@ -82,8 +78,6 @@ class Node(Links, Tree):
 
     def on_clock(self, clock):
         self.clock += clock * SECOND
-        if clock * SECOND >= HOUR:
-            self.jumped_at = self.time
 
     def on_shutdown(self, shutdown):
         self.stopping = True

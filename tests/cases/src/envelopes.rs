@@ -8,7 +8,7 @@ use crate::Item;
 use crate::links::Values;
 
 /// The members of an envelope, in the order of E1.4.
-const ORDER: [&str; 5] = ["uid", "ts", "at", "sent", "accepted"];
+const ORDER: [&str; 6] = ["uid", "ts", "at", "position", "sent", "accepted"];
 
 /// The envelopes that have come in one play of a case.
 #[derive(Debug, Default)]
@@ -129,7 +129,12 @@ impl Envelopes {
         let end = came.bytes.iter().position(|byte| *byte == b'\n');
         let (line, payload) = came.bytes.split_at(end.map_or(0, |end| end + 1));
         let envelope = serde_json::from_slice::<Map<_, _>>(line);
-        let envelope = Value::from(envelope.map_err(|_| awaited.to_string())?);
+        let written = Value::from(envelope.map_err(|_| awaited.to_string())?);
+        // V8.2: the cases mean the `ts` of M3.1.
+        let mut envelope = written.clone();
+        if let Some(position) = written.get("position") {
+            envelope["ts"] = position.clone();
+        }
         if envelope.get("at").is_some() || envelope.get("accepted").is_none() {
             self.check_entry(&action.who, came.channel, &envelope)?;
         }
@@ -142,7 +147,7 @@ impl Envelopes {
                 false => Err(awaited.to_string()),
             };
         }
-        let member = |name| Some(format!(r#""{name}":{}"#, envelope.get(name)?));
+        let member = |name| Some(format!(r#""{name}":{}"#, written.get(name)?));
         let members = Vec::from_iter(ORDER.into_iter().filter_map(member));
         let beginning = format!("{{{}", members.join(","));
         if action.is("canonical") && !line.starts_with(beginning.as_bytes()) {

@@ -2,10 +2,7 @@
 
 use std::fmt::Debug;
 
-use mles_sansio::{
-    CloseReason, ConnId, DateCorrection, Event, Frame, GroupId, Notice, Output, Scope, history,
-    push,
-};
+use mles_sansio::{CloseReason, ConnId, Event, Frame, GroupId, Notice, Output, history, push};
 use serde_json::{Value, json};
 
 use crate::connections::{Reading, Sending};
@@ -112,16 +109,6 @@ fn execute(runtime: &mut Runtime, output: Output) -> Result<()> {
             let fields = json!({"channel": *channel, "who": who.as_deref()});
             write(runtime, "store", message::write_record(&record), fields)
         }
-        Output::CorrectDates(DateCorrection {
-            scope: Scope::Channel(channel),
-            latest_right,
-            ahead,
-            floor,
-            ..
-        }) => {
-            let fields = json!({"latest_right": latest_right, "ahead": ahead, "floor": floor});
-            write(runtime, "correct_dates", json!(*channel), fields)
-        }
         Output::Admitted { conn, who } => {
             let fields = json!({"who": *who, "refused": null, "member": false});
             write_for(runtime, "decision", conn, fields)
@@ -220,7 +207,7 @@ fn execute_history(runtime: &mut Runtime, output: history::Output) -> Result<()>
             runtime.connections.get(conn)?.reading = Reading::Running;
             write_for(runtime, "unpause", conn, Value::Null)
         }
-        other @ (Output::Commit(_) | Output::TrustedTime(_) | _) => Err(unsupported(&other)),
+        other @ (Output::Commit(_) | _) => Err(unsupported(&other)),
     }
 }
 

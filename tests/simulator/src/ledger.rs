@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::plan::{Action, EPOCH, Kind, SECOND, SKEW_MAX, Setup, Step, Time};
+use crate::plan::{Action, Kind, SECOND, SKEW_MAX, Setup, Step, Time};
 
 mod agreement;
 pub(crate) mod archives;
+mod clocks;
 mod completeness;
 mod damage;
 mod faults;
@@ -110,12 +111,7 @@ pub(crate) struct Ledger<'a> {
     /// The size of all messages with their envelopes.
     bytes: usize,
     readers: Vec<Reader>,
-    /// Exception 3: a server that starts with a wrong clock, and with nothing stored, believes that clock.
-    pub(crate) may_trust_wrong_clock: bool,
-    /// Exception 3: a server has restarted after its clock was ahead. That excuses no access to older messages.
-    has_unshown_dates: bool,
-    /// The servers that have been down for so long that they can't confirm their clocks.
-    long_downtimes: Vec<usize>,
+    pub(crate) invitation: Option<Invitation>,
     /// The server and the message of each damaged payload file.
     pub(crate) damaged_payloads: Vec<(usize, usize)>,
     /// The archive of each server without faults, from when another server's file was first damaged.
@@ -126,6 +122,19 @@ pub(crate) struct Ledger<'a> {
     pub(crate) revoked_at: Option<Time>,
     /// From then on, everything has had the time to recover.
     pub(crate) audit_at: Option<Time>,
+}
+
+/// How the guest's key hides older messages.
+#[derive(Clone, Copy)]
+pub(crate) enum Invitation {
+    /// It hides the dates before [`GUEST_FROM`](crate::plan::GUEST_FROM).
+    FromDate,
+    /// The operator has asked a server for its counter, as `--from now` does.
+    Now {
+        server: usize,
+        at: Time,
+        counter: u64,
+    },
 }
 
 struct Message {
@@ -148,6 +157,8 @@ impl Message {
 
 struct Accepted {
     id: Id,
+    position: u64,
+    /// The clock of the server that has accepted it.
     date: u64,
     /// The first receipt is that of the server that has accepted it.
     receipts: Vec<Receipt>,
@@ -165,10 +176,6 @@ struct Deleted {
 impl Accepted {
     fn at(&self) -> Time {
         self.receipts[0].at
-    }
-
-    fn is_misdated(&self) -> bool {
-        self.date.abs_diff(EPOCH + self.at()) > SKEW_MAX + SECOND
     }
 }
 
@@ -218,9 +225,7 @@ impl<'a> Ledger<'a> {
             messages: Vec::new(),
             bytes: 0,
             readers: Vec::new(),
-            may_trust_wrong_clock: false,
-            has_unshown_dates: false,
-            long_downtimes: Vec::new(),
+            invitation: None,
             damaged_payloads: Vec::new(),
             intact_archives: BTreeMap::new(),
             has_loss_on_link: false,
@@ -231,11 +236,6 @@ impl<'a> Ledger<'a> {
     }
 
     pub(crate) fn note_step(&mut self, step: Step) {
-        self.may_trust_wrong_clock |=
-            step.action == Action::ClockAhead && self.long_downtimes.contains(&step.target);
-        // Exception 3: the first commit of a new archive has only the clock to go by.
-        self.may_trust_wrong_clock |= step.action == Action::ClockAhead && step.at < SECOND / 100;
-
         // A server has one clock, so a new error ends the previous one.
         let sets_clock = |other: &Step| {
             other.target == step.target
@@ -280,10 +280,17 @@ impl<'a> Ledger<'a> {
     }
 
     /// Returns whether the message was accepted before.
-    pub(crate) fn accept(&mut self, message: usize, id: Id, date: u64, receipt: Receipt) -> bool {
+    pub(crate) fn accept(
+        &mut self,
+        message: usize,
+        id: Id,
+        [position, date]: [u64; 2],
+        receipt: Receipt,
+    ) -> bool {
         let copies = &mut self.messages[message].copies;
         copies.push(Accepted {
             id,
+            position,
             date,
             receipts: vec![receipt],
             deleted: None,
@@ -344,7 +351,7 @@ impl<'a> Ledger<'a> {
                 let shown = deliveries.iter().find(|delivery| delivery.id == copy.id);
                 let matches = match erasure {
                     Erasure::Since(date) => shown
-                        .map_or(copy.date >= date || copy.is_misdated(), |shown| {
+                        .map_or(copy.date + SKEW_MAX + SECOND >= date, |shown| {
                             shown.date >= date
                         }),
                     Erasure::Sender(reader) => {

@@ -24,7 +24,7 @@ pub(crate) const HOUR: Time = 3600 * SECOND;
 pub(crate) const EPOCH: u64 = 1_800_000_000 * SECOND;
 /// A clock that counts as right is at most this far ahead.
 pub(crate) const SKEW_MAX: Time = 2 * SECOND;
-/// The guest's key reads only the first channel, and only from this time on.
+/// The guest's key reads only the first channel, and no date before this time, unless the guest comes later.
 pub(crate) const GUEST_FROM: Time = 40 * SECOND;
 pub(crate) const CHANNELS: [&str; 3] = ["house.hall", "house.pump", "orders"];
 
@@ -262,7 +262,7 @@ impl Action {
 }
 
 impl Step {
-    /// How wrong a wrong clock is. No two servers have the same error, or they would confirm each other (S2.5).
+    /// How wrong a wrong clock is. No two servers have the same error.
     pub(crate) fn clock_error(&self) -> Time {
         [2 * HOUR, 30 * HOUR, 400 * 24 * HOUR][self.choice % 3] + self.target as Time * HOUR
     }

@@ -44,12 +44,15 @@ impl std::fmt::Debug for Threads {
 }
 
 impl Threads {
-    pub(crate) fn run_node(&self) {
+    /// The time that the node sees.
+    pub(crate) fn node_time(&self) -> Now {
         let mono = mles_sansio::Instant::from_micros(self.machine.clock.now() - self.started);
-        let now = Now {
-            mono,
-            unix: self.unix(),
-        };
+        let unix = self.unix();
+        Now { mono, unix }
+    }
+
+    pub(crate) fn run_node(&self) {
+        let now = self.node_time();
         let (mut main, mut outputs) = (lock(&self.main), lock(&self.outputs));
         let mut tap = lock(&self.tap);
         while let Some(effects) = main.as_mut().and_then(|main| {

@@ -153,8 +153,7 @@ class FreeNode(port.Node):  # type: ignore[misc]
                 ]
 
     def serve(self, link: Any, lane: Any, channel: Any) -> None:
-        """Never trusts its clock (S2.5), and serves the channels in turn (S1.3)."""
-        self.latest, self.jumped_at = 0, self.time
+        """Serves the channels in turn (S1.3)."""
         link.lanes[channel.name] = link.lanes.pop(channel.name)
         super().serve(link, lane, channel)
 

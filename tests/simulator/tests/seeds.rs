@@ -22,31 +22,18 @@ fn simulate_one(seed: u64) {
     simulate(&["--seeds", &format!("{seed}..{}", seed + 1)]);
 }
 
-/// V8.3: each plan has two jumps of the clock and two crashes.
 #[test]
-fn a_guest_gets_live_messages_after_doubted_dates_are_corrected() {
-    simulate_one(241);
-    simulate_one(1_799_180_003_351);
-}
-
-#[test]
-fn a_guest_who_joins_before_the_clock_is_set_gets_later_messages() {
-    simulate_one(1_799_215_319_913);
-}
-
-#[test]
-fn a_guests_feed_hears_that_its_cursor_passes_doubted_dates() {
-    simulate_one(1_799_215_326_885);
-}
-
-#[test]
-fn a_guest_hears_that_her_position_passes_doubted_dates() {
-    simulate_one(1_799_414_578_490);
-}
-
-#[test]
-fn a_guest_gets_no_empty_page_while_the_clock_is_in_doubt() {
-    simulate_one(1_799_403_697_906);
+fn a_guest_gets_exactly_her_messages_in_spite_of_wrong_clocks() {
+    for seed in [
+        241,
+        1_799_180_003_351,
+        1_799_215_319_913,
+        1_799_215_326_885,
+        1_799_414_578_490,
+        1_799_403_697_906,
+    ] {
+        simulate_one(seed);
+    }
 }
 
 #[test]
@@ -55,12 +42,31 @@ fn a_clock_can_be_set_back_while_the_server_starts() {
 }
 
 #[test]
+fn damage_that_is_found_while_the_clock_is_behind_causes_a_notice() {
+    simulate_one(1_799_414_582_339);
+}
+
+/// V2.5
+#[test]
+fn a_loss_follows_the_lost_messages_while_the_counter_is_ahead() {
+    simulate_one(1_799_458_573_165);
+    simulate_one(1_799_458_573_258);
+    simulate_one(1_799_459_504_128);
+}
+
+/// V8.6
+#[test]
+fn a_replica_asks_for_what_its_wrong_clock_has_called_expired() {
+    simulate_one(426);
+}
+
+#[test]
 fn a_page_shows_that_a_full_archive_has_refused_the_newest_message() {
     simulate_one(1_799_403_697_217);
 }
 
 #[test]
-fn a_connected_member_hears_of_a_loss_that_a_wrong_clock_has_backdated() {
+fn a_connected_member_hears_of_a_loss_after_a_wrong_clock() {
     simulate_one(4_100_175);
 }
 

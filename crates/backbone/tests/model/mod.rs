@@ -88,6 +88,7 @@ impl Engine {
             entries,
             sent: Default::default(),
             count: channel.count,
+            dates: Default::default(),
         }
     }
 

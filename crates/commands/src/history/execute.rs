@@ -198,6 +198,7 @@ mod tests {
                     entry,
                     sent,
                     stamp: 0,
+                    other_date: None,
                 },
             )
             .contains("sent")

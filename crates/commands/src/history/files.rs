@@ -8,10 +8,10 @@ use std::process::ExitCode;
 use folder::{Folder, Saved};
 use mles_common::chat::strip_name;
 use mles_common::secret::{could_be_private, looks_sealed};
-use mles_sansio::{Entry, Kind};
+use mles_sansio::{Entry, Kind, Record};
 use mles_server::base::terminal::say;
 use mles_server::base::user::at_destination;
-use mles_server::history::contents::export;
+use mles_server::history::contents::export::export;
 
 use crate::client::chat::files::Attachment;
 use crate::client::show::timestamp;
@@ -85,7 +85,7 @@ struct Counts {
 }
 
 impl Files {
-    fn save(&mut self, entry: &Entry) -> io::Result<()> {
+    fn save(&mut self, entry: &Record) -> io::Result<()> {
         if entry.frame.kind != Kind::Binary {
             return Ok(());
         }
@@ -98,7 +98,7 @@ impl Files {
             self.counts.retracted += 1;
         } else {
             let file = Attachment::of(&entry.frame.payload);
-            let time = timestamp(entry.ts).unwrap_or_default();
+            let time = timestamp(entry.date()).unwrap_or_default();
             match self.folder.save(&file.file_name, time, file.content)? {
                 Saved::Now => self.counts.saved += 1,
                 Saved::Earlier => self.counts.present += 1,

@@ -2,10 +2,11 @@
 
 use jiff::Timestamp;
 use mles_common::io::text::unquoted;
+use mles_server::base::terminal::say;
 use mles_server::base::time;
+use mles_server::history::contents;
 use mles_server::operate::control::{Client, Location};
-
-use crate::control::output::duration;
+use mles_server::settings::Settings;
 
 /// The time that `--from` names, in microseconds since 1970.
 pub(crate) fn parse(text: &str, now: Timestamp) -> Result<u64, &'static str> {
@@ -16,25 +17,53 @@ pub(crate) fn parse(text: &str, now: Timestamp) -> Result<u64, &'static str> {
     )
 }
 
-/// Moves `--from now` past all messages of a running server, and leaves any other time as it is.
-/// Messages can be dated after `now` if the clock was set back, or if a peer's clock is ahead.
-pub(crate) fn settle(from: u64, now: Timestamp, server: &Location) -> Result<u64, String> {
-    if from != time::micros(now) {
-        return Ok(from);
+/// Turns `--from now` into the position after which the key reads. Any other time stays a date, and so does
+/// `now` if there is neither a server nor a history file.
+pub(crate) fn take_position(
+    from: &mut Option<u64>,
+    now: Timestamp,
+    server: &Location,
+    settings: &Settings,
+) -> Result<Option<u64>, String> {
+    let Some(now) = from.filter(|from| *from == time::micros(now)) else {
+        return Ok(None);
+    };
+    let failed = |why: String| format!("--from now: {why}");
+
+    let mut highest = 0;
+    let servers = Client::find_all(server);
+    for server in &servers {
+        highest = server.counter().map_err(failed)?.max(highest);
+        warn_of_missing_peers(server);
+    }
+    if let Some(file) = settings
+        .history
+        .file
+        .as_ref()
+        .filter(|_| servers.is_empty())
+    {
+        highest = contents::highest_position(file).map_err(failed)?;
     }
 
-    let servers = Client::find_all(server);
-    servers.iter().try_fold(from, after_messages)
+    // The clock alone is no position, because the counter may be ahead of it.
+    Ok(from.take_if(|_| highest > 0).map(|_| highest.max(now)))
 }
 
-fn after_messages(from: u64, server: &Client) -> Result<u64, String> {
-    let reading = server.clock().map_err(|why| format!("--from now: {why}"))?;
-    if let Some(lag) = reading.lag_seconds {
-        return Err(format!(
-            "--from now: the server's clock is {} behind the dates of its history, so the key could read older \
-             messages: if the clock is wrong, set it; if it is right, run 'mles trust-clock'",
-            duration(lag)
+/// Only a link tells a server how far the counter of its peer has got.
+fn warn_of_missing_peers(server: &Client) {
+    let problems = server
+        .status()
+        .map(|status| status.problems)
+        .unwrap_or_default();
+    let is_missing_peer = |code: &str| ["peer_unreachable", "replica_away"].contains(&code);
+    for problem in problems
+        .iter()
+        .filter(|problem| is_missing_peer(&problem.code))
+    {
+        say(&format!(
+            "warning: {} If a clock is wrong, or once was, the key may get messages that such a server has accepted \
+             before now.",
+            problem.text
         ));
     }
-    Ok(reading.date_ahead.map_or(from, |date| from.max(date + 1)))
 }

@@ -2,6 +2,7 @@
 
 use mles_sansio::access::{Channels, Rule};
 use mles_sansio::history::{Retention, Retentions};
+use mles_server::keys::hidden_before;
 use mles_server::keys::write_from;
 use mles_server::operate::control::{ChannelRow, Client};
 use mles_server::settings::Settings;
@@ -25,7 +26,7 @@ pub(crate) fn describe(
                 write_from(from)
             )
         }
-        (Some(kept), None) => {
+        (Some(kept), None) if rule.after.is_none() => {
             format!("The key can read {kept}. {advice}")
         }
         (Some(kept), Some(from)) if from < unix => {
@@ -34,7 +35,7 @@ pub(crate) fn describe(
                 write_from(from)
             )
         }
-        (None, _) | (_, Some(_)) => "The key can read only new messages.".to_owned(),
+        _ => "The key can read only new messages.".to_owned(),
     };
     rule.rights.may_read().then_some(text)
 }
@@ -42,7 +43,7 @@ pub(crate) fn describe(
 /// Whether the operator needs the description: the key has `from=`, or its channels may contain messages. `server` is
 /// the running server, if it was found.
 pub(crate) fn matters(rule: &Rule, settings: &Settings, server: Option<&Client>) -> bool {
-    if rule.from.is_some() || settings.archive.server.is_some() {
+    if hidden_before(rule).is_some() || settings.archive.server.is_some() {
         return true;
     }
     if let Some(server) = server {

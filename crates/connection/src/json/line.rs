@@ -49,6 +49,8 @@ pub struct Line<'a> {
     pub seal: Option<Seal>,
     /// Microseconds since 1970.
     pub ts: Option<u64>,
+    /// The place in the history. The line has it only if it differs from `ts`.
+    pub position: Option<u64>,
     /// The sender.
     pub uid: Option<&'a str>,
     /// The sender's number for the message (E3.3).
@@ -87,6 +89,7 @@ impl<'a> Line<'a> {
             id: None,
             seal: None,
             ts: None,
+            position: None,
             uid: None,
             sent: None,
             name: None,
@@ -101,6 +104,7 @@ impl<'a> Line<'a> {
         Self {
             id: Some(envelope.id),
             ts: Some(envelope.ts),
+            position: envelope.seal.is_none().then_some(envelope.position),
             uid: Some(&envelope.uid),
             sent: envelope.sent,
             ..Self::new(layout, content)
@@ -122,7 +126,8 @@ impl<'a> Line<'a> {
     pub fn of_record(layout: Layout, record: &'a Record) -> Self {
         Self {
             id: Some(record.id()),
-            ts: Some(record.ts),
+            ts: Some(record.date()),
+            position: Some(record.ts),
             uid: Some(&record.uid),
             sent: record.sent,
             ..Self::new(layout, Content::Payload(record.frame.kind))
@@ -200,7 +205,12 @@ impl<'a> Line<'a> {
                 Some(seal) => write_unescaped("id", Some(format_args!("{:032x}", seal.id)), out),
                 None => write_unescaped("id", self.id, out),
             },
-            Field::Time => write_unescaped("time", self.ts.map(time), out),
+            Field::Time => {
+                write_unescaped("time", self.ts.map(time), out);
+                if let Some(position) = self.position.filter(|_| self.position != self.ts) {
+                    begin_field("position", out).push_str(&position.to_string());
+                }
+            }
             Field::Uid => write_text("uid", self.uid, out),
             Field::Kind => begin_field("kind", out).push_str(match self.content {
                 Content::Payload(Kind::Text) | Content::Stub(Kind::Text, _) => r#""text""#,

@@ -41,7 +41,11 @@ impl Endpoint {
             false => Some(GeneralLoss {
                 origin: NodeId(random::nonce().map_err(Error::NoRandomness)?),
                 number: 1,
-                ts: self.clock.now().unix,
+                ts: saved
+                    .records
+                    .iter()
+                    .map(|(_, record)| record.ts + 1)
+                    .fold(self.clock.now().unix, u64::max),
             }),
         };
 

@@ -2,10 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use mles_backbone::Snapshot;
 use rustls::{AlertDescription, Error};
-
-use crate::backbone::requests::AHEAD_MAX;
 
 /// Explains an error reply. `text` begins with a code, by which the engine's own documentation names the error.
 pub(crate) fn explain(text: &str) -> String {
@@ -62,45 +59,12 @@ pub(crate) fn lost(error: &io::Error) -> String {
     }
 }
 
-/// Explains why nobody gets some messages of a channel: they are too far ahead of `now`, in microseconds since 1970 (F1.6).
-pub(crate) fn ahead(snapshot: &Snapshot, now: u64) -> Option<String> {
-    let hours = snapshot.entries.last()?.ts.saturating_sub(now) / AHEAD_MAX;
-    (hours > 0).then(|| {
-        format!(
-            "a channel has messages that are {hours} hours ahead: check the clocks of all servers; if they are \
-             right, the servers take these messages in an hour, with new dates"
-        )
-    })
-}
-
 /// No version of this server can use it.
 pub(crate) const OTHER_SERVER: &str = "it can't be used: give a primary of Valkey, or of Redis 7 or later, that is not part of a cluster";
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn messages_from_the_future_are_reported() {
-        let entry = |ts| mles_sansio::Entry {
-            origin: mles_sansio::NodeId(1),
-            seq: 1,
-            ts,
-            uid: "alice".into(),
-            frame: mles_sansio::Frame::text("hello"),
-        };
-        let warning = |ts| {
-            let entries = vec![entry(1), entry(ts)];
-            let snapshot = Snapshot {
-                entries,
-                ..Snapshot::default()
-            };
-            ahead(&snapshot, 10 * AHEAD_MAX)
-        };
-        assert_eq!(warning(11 * AHEAD_MAX - 1), None);
-        let warning = warning(15 * AHEAD_MAX).unwrap();
-        assert!(warning.contains(" 5 hours ahead"), "{warning}");
-    }
 
     #[test]
     fn what_the_database_wants_to_be_changed() {

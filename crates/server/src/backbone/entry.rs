@@ -1,6 +1,8 @@
 //! The form of an entry in the engine: `ts`, `origin` and `seq` in fixed width, so that the order of the bytes is that
 //! of the history; `t` for text or `b` for binary; the uid and NUL; the payload.
 
+use std::num::NonZeroU64;
+
 use bytes::Bytes;
 use mles_sansio::{Entry, EntryId, Frame, Kind, NodeId, Sent};
 
@@ -68,15 +70,25 @@ pub(crate) fn published(message: &Bytes) -> Option<(u64, bool, Bytes)> {
     Some((count, message[end] == b' ', message.slice(end + 1..)))
 }
 
-/// An element of the list `sent`: the id of an entry, a space, and its `sent`.
-pub(crate) fn sent_element(entry: &Entry, sent: Sent) -> String {
-    format!("{} {sent}", entry.id())
+/// What the list `sent` knows of an entry: its `sent`, and its date if that is not its `ts`.
+pub(crate) type Extras = (Option<Sent>, Option<NonZeroU64>);
+
+/// An element of that list: the id of an entry, its `sent` or a hyphen, and perhaps its date, separated by spaces.
+/// Mles 0.6.0 ignores an element with a date.
+pub(crate) fn sent_element(entry: &Entry, extras: Extras) -> String {
+    match (entry.id(), extras) {
+        (_, (None, None)) => String::new(),
+        (id, (Some(sent), None)) => format!("{id} {sent}"),
+        (id, (None, Some(date))) => format!("{id} - {date}"),
+        (id, (Some(sent), Some(date))) => format!("{id} {sent} {date}"),
+    }
 }
 
 /// Parses such an element.
-pub(crate) fn parse_sent_element(element: &[u8]) -> Option<(EntryId, Sent)> {
-    let (id, sent) = std::str::from_utf8(element).ok()?.split_once(' ')?;
-    EntryId::parse(id).zip(Sent::parse(sent))
+pub(crate) fn parse_sent_element(element: &[u8]) -> Option<(EntryId, Extras)> {
+    let mut words = std::str::from_utf8(element).ok()?.split(' ');
+    let (id, sent) = (EntryId::parse(words.next()?)?, Sent::parse(words.next()?));
+    Some((id, (sent, words.next().and_then(|date| date.parse().ok()))))
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Passes events and actions between the adapter, the engine and the node, until one of them ends.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -11,10 +10,10 @@ use mles_common::io::socket::interest;
 use mles_common::websocket::{
     ControlPayload, Incoming, Reader, encode_header, put_close, put_pong,
 };
-use mles_sansio::{CloseReason, Name};
+use mles_sansio::CloseReason;
 use rustix::event::PollFd;
 
-use crate::backbone::advice::{ahead, lost};
+use crate::backbone::advice::lost;
 use crate::backbone::connection::Connection;
 use crate::backbone::requests::Requests;
 use crate::backbone::resp::Value;
@@ -29,11 +28,8 @@ pub(crate) struct Link {
     pub(crate) reader: Reader,
     /// The payload of the node's last ping. Pongs for earlier ones have it, too.
     pub(crate) ping: ControlPayload,
-    pub(crate) opened: Instant,
     /// Logs a warning for the operator.
     pub(crate) warn: Box<dyn Fn(&str) + Send>,
-    /// Channels with dates that are too far ahead, so that no server takes the messages.
-    pub(crate) ahead: BTreeSet<Name>,
     /// When the engine last sent something, or reading from it was last paused.
     pub(crate) heard: Instant,
 }
@@ -112,24 +108,6 @@ impl Link {
         self.node.write().map_err(|_| End::Node)
     }
 
-    /// The engine's clock, in microseconds since 1970.
-    fn now(&self) -> u64 {
-        self.requests.greeting.clock + self.opened.elapsed().as_micros() as u64
-    }
-
-    /// Corrects dates once the clocks have agreed for long enough: a machine without a battery learns the time late
-    /// (S2.5).
-    fn correct_dates(&mut self) {
-        if self.opened.elapsed() < STEADY {
-            return;
-        }
-        let now = self.now();
-        for channel in std::mem::take(&mut self.ahead) {
-            let out = &mut self.engine.output;
-            self.requests.correct_dates(&channel, now, out);
-        }
-    }
-
     fn has_room(&self) -> bool {
         self.requests.has_room() && self.engine.output.len() < WAITING_MAX
     }
@@ -148,15 +126,6 @@ impl Link {
         let Some(event) = self.requests.receive(value).map_err(End::Engine)? else {
             return Ok(());
         };
-        if let Event::Read {
-            channel, snapshot, ..
-        } = &event
-            && let Some(warning) = ahead(snapshot, self.now())
-        {
-            (self.warn)(&warning);
-            tracing::debug!("messages far ahead are in {channel:?}");
-            self.ahead.insert(channel.clone());
-        }
         self.handle(event)
     }
 
@@ -168,7 +137,6 @@ impl Link {
                 Some(Incoming::Message(frame)) => self.handle(Event::Frame(frame))?,
                 Some(Incoming::Ping(payload)) => {
                     self.ping = payload;
-                    self.correct_dates();
                     self.handle(Event::Ping)?;
                 }
                 Some(Incoming::Pong) | None => {}
@@ -208,6 +176,7 @@ impl Link {
                 | Action::Erase { .. }
                 | Action::Report { .. }
                 | Action::ListChannels { .. }
+                | Action::ShareCounter(_)
                 | Action::IgnoreChannels => self.requests.send(&action, &mut self.engine.output),
             }
         }
@@ -242,9 +211,6 @@ const WAITING_MAX: usize = 1 << 20;
 
 /// Silence after which the engine counts as hanging. It is asked with each ping of the node.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Time without a jump after which the clocks are right.
-const STEADY: Duration = Duration::from_secs(60 * 60);
 
 /// Time for the close handshake.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

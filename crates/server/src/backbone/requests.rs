@@ -5,13 +5,13 @@
 //! together in a cluster. What servers have stored must stay readable, and servers without `sent` use the same database, so
 //! none of this may change. [`history`] describes the further keys and topics for deletions and losses.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::slice;
 use std::time::Instant;
 
-use mles_backbone::{Action, Event, SentById, Snapshot};
+use mles_backbone::{Action, Event, Snapshot};
 use mles_sansio::access::ReservedName;
-use mles_sansio::{Entry, Name, NodeId, Sent};
+use mles_sansio::{Entry, EntryId, Name, NodeId};
 
 use crate::backbone::entry;
 use crate::backbone::greeting::{Greeting, IDENTITY, identity};
@@ -27,7 +27,7 @@ pub(crate) const SCRIPTS: [&str; 8] = [
     concat!(include_str!("losses.lua"), include_str!("add.lua")),
     concat!(include_str!("losses.lua"), include_str!("read.lua")),
     include_str!("check.lua"),
-    concat!(include_str!("losses.lua"), include_str!("correct.lua")),
+    include_str!("counter.lua"),
     concat!(include_str!("losses.lua"), include_str!("report.lua")),
     include_str!("delete.lua"),
     include_str!("deletions.lua"),
@@ -38,7 +38,7 @@ pub(crate) const SCRIPTS: [&str; 8] = [
 pub(crate) const ADD: usize = 0;
 const READ: usize = 1;
 pub(crate) const CHECK: usize = 2;
-const CORRECT: usize = 3;
+const COUNTER: usize = 3;
 const REPORT: usize = 4;
 const DELETE: usize = 5;
 pub(crate) const DELETIONS: usize = 6;
@@ -74,7 +74,7 @@ pub(crate) struct Requests {
     /// The first parts of a published entry or deletion.
     parts: Vec<u8>,
     /// What was published before the next entry.
-    sent: SentById,
+    sent: BTreeMap<EntryId, entry::Extras>,
     /// Awaited snapshots.
     reads: usize,
     /// Bytes of the largest snapshot so far.
@@ -103,6 +103,8 @@ enum Awaited {
     Deletions,
     DeletionCount,
     Channels,
+    /// The highest counter of all servers.
+    Counter,
     /// The last part of a check.
     Identity,
 }
@@ -133,7 +135,7 @@ impl Requests {
             reports: Vec::new(),
             deletions: 0,
             parts: Vec::new(),
-            sent: SentById::new(),
+            sent: BTreeMap::new(),
             reads: 0,
             largest: READS_MAX / 8,
         }
@@ -169,12 +171,18 @@ impl Requests {
             } => self.report(channel, *by, losses, out),
             Action::ListChannels { cursor } => self.list_channels(*cursor, out),
             Action::IgnoreChannels => self.ignore_channels(out),
+            Action::ShareCounter(counter) => {
+                let mut command = self.script_with_keys(COUNTER, vec![COUNTER_KEY.into()]);
+                command.push(entry::number(*counter).into());
+                self.ask(&command, Awaited::Counter, out);
+            }
             Action::Add {
                 channel,
                 entry,
                 announces,
                 sent,
-            } => self.add(channel, entry, *announces, *sent, out),
+                date,
+            } => self.add(channel, entry, *announces, (*sent, *date), out),
             // The answers to these two are pushes.
             Action::Subscribe { channel } => self.name_topics("SSUBSCRIBE", channel, out),
             Action::Unsubscribe { channel } => self.name_topics("SUNSUBSCRIBE", channel, out),
@@ -210,7 +218,7 @@ impl Requests {
         channel: &Name,
         entry: &Entry,
         announces: bool,
-        sent: Option<Sent>,
+        (sent, date): entry::Extras,
         out: &mut Vec<u8>,
     ) {
         let is_open = |batch: &Batch| {
@@ -223,7 +231,8 @@ impl Requests {
         let stored = [entry::head(entry).as_bytes(), &entry.frame.payload].concat();
         let uid = if announces { &*entry.uid } else { "" };
         batch.entries += 1;
-        let sent = sent.map_or(String::new(), |sent| entry::sent_element(entry, sent));
+        // The dates of frequent joins would push those of messages out of the list.
+        let sent = entry::sent_element(entry, (sent, date.filter(|_| !announces)));
         batch.bytes += stored.len() + uid.len() + sent.len();
         batch.command.extend([stored, uid.into(), sent.into()]);
         self.batch = Some(batch);
@@ -256,14 +265,6 @@ impl Requests {
             self.adding += batch.bytes;
             self.ask(&batch.command, Awaited::Count(batch.bytes), out);
         }
-    }
-
-    /// Appends the command that corrects dates which are more than an hour ahead of `now`, in microseconds since 1970.
-    pub(crate) fn correct_dates(&mut self, channel: &Name, now: u64, out: &mut Vec<u8>) {
-        self.finish_batch(out);
-        let mut command = self.script(CORRECT, slice::from_ref(channel));
-        command.extend([now, now + AHEAD_MAX].map(|date| entry::number(date).into()));
-        self.ask(&command, Awaited::Count(0), out);
     }
 
     /// The command that runs one of [`SCRIPTS`] with the keys of each channel. The script's own arguments follow.
@@ -336,6 +337,7 @@ impl Requests {
                 self.adding -= bytes;
                 Ok(None)
             }
+            (Awaited::Counter, value) => Ok(value.text().parse().ok().map(Event::Counter)),
             (Awaited::Snapshot(channel), Value::List(parts)) => {
                 self.reads -= 1;
                 let [parts @ .., Value::List(losses)] = &parts[..] else {
@@ -415,9 +417,10 @@ fn snapshot(parts: &[Value]) -> Option<(Snapshot, usize)> {
     }
     for element in elements.iter().map(Value::text) {
         size += element.len();
-        snapshot
-            .sent
-            .extend(entry::parse_sent_element(element.as_bytes()));
+        if let Some((id, (sent, date))) = entry::parse_sent_element(element.as_bytes()) {
+            snapshot.sent.extend(sent.map(|sent| (id, sent)));
+            snapshot.dates.extend(date.map(|date| (id, date)));
+        }
     }
     snapshot.have.sort_unstable();
     // Messages come first, then announcements.
@@ -425,8 +428,7 @@ fn snapshot(parts: &[Value]) -> Option<(Snapshot, usize)> {
     Some((snapshot, size))
 }
 
-/// How far a date may be ahead of a server's clock, in microseconds (F1.6).
-pub(crate) const AHEAD_MAX: u64 = 60 * 60 * 1_000_000;
+const COUNTER_KEY: &str = "mles:counter";
 
 /// Entries that one script adds at most: it keeps the engine from other work for less than a millisecond.
 const BATCH_ENTRIES: usize = 64;

@@ -98,8 +98,10 @@ problems! {
     Keys "keys" "The key file is valid" {
         KeyFileInvalid "key_file_invalid" Error "The key file has an error";
     }
-    Clock "clock" "The server's clock agrees with the history" {
-        ClockBehind "clock_behind" Warning "The server's clock may be wrong";
+    Clock "clock" "The clocks are right again" {
+        ClockBehind "clock_behind" Warning "The server's clock is not set";
+        PeerClock "peer_clock" Warning "The clocks of two servers differ";
+        PeerDelayed "peer_delayed" Error "A peer gets no new messages";
     }
     Memory "memory" "The server has enough memory" {
         MemoryAboveLimit "memory_above_limit" Warning "The setting memory is too high";

@@ -8,7 +8,7 @@ pub(crate) fn ready(status: &str) {
     notify(&[NotifyState::Ready, NotifyState::Status(status)]);
 }
 
-/// The server waits for another one. By default, systemd would end the start after 90 s.
+/// The server waits for another one, or migrates its file. By default, systemd would end the start after 90 s.
 pub(crate) fn waiting(status: &str) {
     const MORE_MICROS: u32 = 90_000_000;
     notify(&[

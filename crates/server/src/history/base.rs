@@ -1,9 +1,5 @@
 //! The types that all layers share. Nothing here needs SQLite.
 
-#[cfg_attr(
-    not(feature = "history"),
-    expect(dead_code, reason = "the writer's side is not there")
-)]
 pub(crate) mod changes;
 pub(crate) mod claim;
 pub(crate) mod counters;
@@ -17,7 +13,6 @@ pub mod health;
     expect(dead_code, reason = "the writer's side is not there")
 )]
 pub mod location;
-pub(crate) mod losses;
 pub(crate) mod node_setup;
 pub mod platform;
 pub mod progress;

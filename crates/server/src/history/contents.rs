@@ -5,6 +5,8 @@ use std::path::Path;
 use mles_sansio::Entry;
 use source::{check_log, open, with_path};
 
+use crate::history::file::tables::running;
+
 mod archived;
 pub mod backup;
 pub mod check;
@@ -38,6 +40,17 @@ pub fn export(
     mut show: impl FnMut(&Entry) -> bool,
 ) -> Result<(), String> {
     export::export(path, channel, |record| show(record))
+}
+
+/// The highest position that the file knows, or 0 if it does not exist.
+///
+/// # Errors
+/// The file can't be read.
+pub fn highest_position(path: &Path) -> Result<u64, String> {
+    with_path(path, || match path.try_exists()? {
+        true => check_log(path).and_then(|()| running::highest_position(&open(path)?)),
+        false => Ok(0),
+    })
 }
 
 /// Copies all that the file has into a new one, which only this user can read. Payloads that the archive stores apart

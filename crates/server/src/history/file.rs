@@ -11,8 +11,9 @@
 //! | `purge`, `scrub`, `vacuum` | remove deleted messages, and overwrite their traces |
 //! | `archive` | the older messages of kept channels |
 //! | `findings`, `payload_file`, `payloads` | reports of damage, and payloads that are stored apart |
-//! | `tables` | the rows of the window, deletions, dates, stamps and watches |
+//! | `tables` | the rows of the window, deletions, running time, stamps and watches |
 //! | `flusher`, `open_log`, `connection`, `wal`, `lock` | sync, open and lock the file |
+//! | `schema` | creates and migrates the tables |
 //! | `checksum`, `sql`, `trouble` | helpers for statements, and the error type |
 
 pub(crate) mod archive;
@@ -30,6 +31,7 @@ pub(crate) mod pool;
 pub(crate) mod purge;
 pub(crate) mod read;
 pub(crate) mod salvage;
+pub(crate) mod schema;
 mod scrub;
 pub(crate) mod select;
 pub(crate) mod sql;

@@ -55,15 +55,6 @@ impl History {
         })
     }
 
-    /// The input with which the operator confirms the clock. It reads the archive.
-    pub(crate) fn confirmation(&self) -> Input {
-        let file = self.file.as_ref();
-        let latest = file.and_then(|(_, reader)| reader.latest_date(self.machine.unix()).ok());
-        Input::TrustClock {
-            floor: latest.unwrap_or(0),
-        }
-    }
-
     /// The retention and the archive of a channel, if it is kept.
     pub(crate) fn archive(&self, channel: &str) -> Option<(Retention, &dyn FileReader)> {
         let reader: &dyn FileReader = match &self.remote {
@@ -78,11 +69,6 @@ impl History {
         self.file
             .as_ref()
             .is_some_and(|(queue, _)| flush(queue, channel, Duration::ZERO) == Progress::End)
-    }
-
-    /// Present while the file awaits a correction of all later dates (V8.3).
-    fn latest_settled(&self) -> Option<u64> {
-        self.file.as_ref()?.0.latest_settled()
     }
 
     /// Waits until the file is so far that the rest would be written within a second.

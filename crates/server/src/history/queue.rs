@@ -16,7 +16,7 @@ use waiter::Waiter;
 use crate::Node;
 use crate::base::budgets::Budgets;
 use crate::base::inbox::Inbox;
-use crate::history::base::changes::{Changes, Stored, applies, correct};
+use crate::history::base::changes::{Changes, Stored};
 use crate::history::base::platform::Machine;
 
 pub(crate) mod backlog;
@@ -63,10 +63,8 @@ struct State {
     last_listed: Option<StoredAt>,
     /// Whether there is something that the writer should not wait with.
     is_urgent: bool,
-    /// Whether holes or new dates wait for the archive.
+    /// Whether holes wait for the archive.
     has_archive_changes: bool,
-    /// Present while a correction of all later dates waits for the file.
-    latest_settled: Option<u64>,
     /// Whether the writer has to be woken.
     has_changed: bool,
     /// Whether the writer has taken messages since its last commit.
@@ -345,9 +343,6 @@ impl Queue {
         let now = self.machine.now();
         state.backlog.finish_turn(now, cost);
         state.has_archive_changes = state.waiting.changes.concerns_archive();
-        if state.waiting.changes.corrections.is_empty() {
-            state.latest_settled = None;
-        }
         state.is_writer_behind = false;
         self.announce_level(now, &mut state);
     }
@@ -382,11 +377,6 @@ impl Queue {
             .iter()
             .chain(state.backlog.messages());
         Some(messages.cloned().collect())
-    }
-
-    /// The file has later dates that await their correction, unless this is `None`.
-    pub(crate) fn latest_settled(&self) -> Option<u64> {
-        lock(&self.state).latest_settled
     }
 
     /// The writer has found a hole by itself. Readers wait for its commit.
@@ -471,27 +461,7 @@ impl State {
 
     /// Applies changes to the entries that wait, and queues them for the file.
     fn apply(&mut self, changes: Changes) {
-        let Waiting { new, listed, .. } = &mut self.waiting;
-        for correction in &changes.corrections {
-            let correct = |it: &mut Stored| {
-                correct(correction, &it.channel, &mut it.record.entry.ts);
-                true
-            };
-            new.retain_mut(correct);
-            listed.retain_mut(correct);
-            for channel in Vec::from_iter(
-                self.backlog
-                    .channels()
-                    .filter(|channel| applies(correction, channel))
-                    .cloned(),
-            ) {
-                self.backlog.retain(&channel, correct);
-            }
-            self.backlog.correct_missed(correction);
-            let settled = self.latest_settled.get_or_insert(u64::MAX);
-            *settled = correction.latest_right.min(*settled);
-            self.last_listed = None; // The order of the history has changed.
-        }
+        let new = &mut self.waiting.new;
         for deletion in &changes.deletions {
             // Otherwise `thin` would take the message for a loss.
             let new = new.extract_if(.., |it| it.is_deleted_by(deletion));
@@ -508,10 +478,7 @@ impl State {
             .values()
             .flatten()
             .any(|it| it.silent_since.is_some());
-        self.is_urgent |= changes.time.is_some()
-            || changes.closes_file
-            || !changes.corrections.is_empty()
-            || !changes.deletions.is_empty();
+        self.is_urgent |= changes.closes_file || !changes.deletions.is_empty();
         self.has_archive_changes |= changes.concerns_archive();
         self.waiting.changes.append(changes);
     }

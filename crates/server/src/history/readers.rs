@@ -73,11 +73,6 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
         Ok(BTreeMap::new())
     }
 
-    /// The latest date up to `now` in this server's own archive, or 0.
-    fn latest_date(&self, _now: u64) -> Result<u64, Unavailable> {
-        Ok(0)
-    }
-
     /// False if the archive leaves out a payload of this length, because the disk is nearly full.
     fn stores_payload_of(&self, length: usize) -> bool;
 

@@ -6,15 +6,15 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{
-    Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions, TrustedTime,
-};
+use mles_sansio::history::{Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions};
 use mles_sansio::silence::WATCHES_MAX;
-use mles_sansio::{Config, DateCorrection, Name, NodeId, Record, Scope, silence};
+use mles_sansio::{Config, Name, NodeId, Record, silence};
 
 use crate::Node;
 use crate::base::inbox::Inbox;
-use crate::history::base::changes::{HOUR, Stored};
+use crate::history::base::changes::Stored;
+use crate::history::base::location::write_mark;
+use crate::history::base::node_setup::start_time;
 use crate::history::base::platform::Machine;
 use crate::history::handle::History;
 use crate::history::queue::waiter::{CopyReport, Report, Waiter};
@@ -98,12 +98,10 @@ impl Recorder {
 
     /// Takes an entry that the node has emitted with [`Output::Store`](mles_sansio::Output::Store).
     /// An entry that the window does not admit reaches only the archive (M3.4, M3.8).
-    pub(crate) fn store(&mut self, channel: Name, mut record: Record, who: Option<Name>) {
+    pub(crate) fn store(&mut self, channel: Name, record: Record, who: Option<Name>) {
         let Some(writer) = &mut self.writer else {
             return;
         };
-        // The entry keeps its place in feeds, even if its date is corrected before the commit.
-        record.stamp = record.stamp.max(record.ts);
         let stored = Stored {
             channel,
             record,
@@ -132,12 +130,6 @@ impl Recorder {
     pub(crate) fn keeps(&self, channel: &str) -> bool {
         let writer = self.writer.as_ref();
         writer.is_some_and(|writer| writer.retentions.kept(channel).is_some())
-    }
-
-    pub(crate) fn record_time(&mut self, time: TrustedTime) {
-        if let Some(writer) = &mut self.writer {
-            writer.batch.changes.time = Some(time);
-        }
     }
 
     /// Marks the history file as one whose messages were stored behind keys.
@@ -264,32 +256,6 @@ impl Recorder {
         }
     }
 
-    /// Corrects dates as the node has done, and warns.
-    pub(crate) fn correct_dates(&mut self, corrections: &[DateCorrection]) {
-        if corrections.is_empty() {
-            return;
-        }
-        for correction in corrections {
-            let hours = correction.ahead / HOUR;
-            if correction.scope == Scope::All {
-                tracing::warn!(
-                    "the clock of this machine was wrong, by up to {hours} h: on all channels, corrected the dates that \
-                     were ahead; check how this machine gets its time"
-                );
-                continue;
-            }
-            tracing::warn!(
-                "messages of a channel were dated up to {hours} hours ahead, because the clock of this machine was wrong: \
-                 corrected their dates, so that other servers take them; check how this machine gets its time"
-            );
-            tracing::debug!("corrected dates in {:?}", correction.scope);
-        }
-        if let Some(writer) = &mut self.writer {
-            writer.batch.changes.add_corrections(corrections);
-            writer.put();
-        }
-    }
-
     /// Passes the new entries to the writer. Call it at the end of each iteration of the node's loop.
     pub(crate) fn flush(&mut self, node: &Node) {
         // It ends early if the file must not be used.
@@ -347,15 +313,16 @@ impl Recorder {
             );
         }
         if writer.queue.has_unsaved() {
-            mark_incomplete(writer.mark.clone(), &self.machine);
+            let counter = node.counter(start_time(&self.machine));
+            mark_incomplete(writer.mark.clone(), counter, &self.machine);
         }
     }
 }
 
 /// Makes the next start record a hole. A disk that hangs must not keep the server from ending.
-fn mark_incomplete(mark: PathBuf, machine: &Machine) {
+fn mark_incomplete(mark: PathBuf, counter: u64, machine: &Machine) {
     let (done, created) = std::sync::mpsc::channel();
-    let _ = machine.in_background(Box::new(move || _ = done.send(std::fs::File::create(mark))));
+    let _ = machine.in_background(Box::new(move || _ = done.send(write_mark(&mark, counter))));
     let _ = machine.receive(&created, MARK_TIMEOUT);
 }
 
@@ -364,7 +331,7 @@ fn is_late(now: Instant, oldest: Option<Instant>, no_warning_before: &mut Option
     let is_late = oldest.is_some_and(|at| now > at + DELAY_MAX);
     let warns = is_late && no_warning_before.is_none_or(|at| at < now);
     if warns {
-        *no_warning_before = Some(now + Duration::from_micros(HOUR));
+        *no_warning_before = Some(now + Duration::from_secs(60 * 60));
     }
     warns
 }

@@ -1,17 +1,13 @@
 //! A node with its file, without a server.
 
-use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-use mles_sansio::{
-    Config, ConnId, DateCorrection, Entry, Event, Frame, Input, Now, Output, Role, Seed, Source,
-};
+use mles_sansio::{Config, ConnId, Entry, Event, Frame, Input, Now, Output, Role, Seed, Source};
 use rusqlite::Connection;
-use rustix::fs::{FlockOperation, flock};
 
 use crate::Node;
 use crate::base::inbox::{Inbox, Message};
@@ -89,8 +85,7 @@ impl Host {
 
     fn handle(&mut self, input: impl Into<Input>) {
         let unix = std::time::UNIX_EPOCH.elapsed().unwrap().as_micros();
-        // For so long that the clock is right (S2.5).
-        let mono = HOUR + self.start.elapsed().as_micros() as u64;
+        let mono = self.start.elapsed().as_micros() as u64;
         let (mono, unix) = (mles_sansio::Instant::from_micros(mono), unix as u64);
         for output in self.node.step(Now { mono, unix }, input) {
             if let Output::Store {
@@ -147,8 +142,6 @@ impl Host {
 }
 
 /// In microseconds.
-const HOUR: u64 = 60 * 60 * 1_000_000;
-
 /// Node ids have to differ between the starts of a test.
 fn fastrand() -> u8 {
     let mut byte = [0];
@@ -224,64 +217,6 @@ fn a_restarted_node_has_the_same_history() {
     second.stop();
     let third = Host::start(&folder.file(), Config::default());
     assert_eq!(third.history("room"), room);
-}
-
-/// The file follows the node (S2.5).
-#[test]
-fn dates_are_corrected_in_the_file() {
-    let folder = Folder::new("dates");
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("alice", "room", texts(0..4));
-    host.send("alice", "other", texts(0..4));
-    let (mut room, other) = (host.history("room"), host.history("other"));
-    let correction = DateCorrection {
-        scope: mles_sansio::Scope::Channel("room".into()),
-        now: room[2].ts - HOUR,
-        latest_right: room[2].ts,
-        ahead: room[4].ts - room[2].ts + HOUR,
-        floor: room[1].ts - HOUR,
-    };
-    for entry in &mut room {
-        entry.ts = correction.apply(entry.ts);
-    }
-    room.sort_by_key(Entry::order);
-    host.recorder.correct_dates(&[correction]);
-    host.stop();
-    let host = Host::start(&folder.file(), Config::default());
-    assert_eq!((host.history("room"), host.history("other")), (room, other));
-}
-
-/// S2.5: the node has corrected dates while it could not open the file.
-#[test]
-fn a_file_that_is_opened_later_gets_corrected_dates() {
-    let folder = Folder::new("corrected");
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("alice", "room", texts(0..3));
-    let mut history = host.history("room");
-    host.stop();
-    let other = File::open(folder.file()).unwrap();
-    flock(&other, FlockOperation::NonBlockingLockExclusive).unwrap();
-    let mut host = Host::start(&folder.file(), Config::default());
-    host.send("bob", "room", texts(3..4));
-    history.extend(host.history("room"));
-    let wrong = 500 * HOUR;
-    let connection = Connection::open(folder.file()).unwrap();
-    let update = "UPDATE entry SET ts = ts + ?";
-    connection.execute(update, [wrong as i64]).unwrap();
-    drop(connection);
-    host.recorder.correct_dates(&[DateCorrection {
-        scope: mles_sansio::Scope::Channel("room".into()),
-        now: history[5].ts,
-        latest_right: history[5].ts + HOUR,
-        ahead: wrong,
-        floor: 0,
-    }]);
-    host.iterate();
-    drop(other);
-    host.run_until("it is complete", || count(&folder.file()) == Some(6));
-    host.stop();
-    let host = Host::start(&folder.file(), Config::default());
-    assert_eq!(host.history("room"), history);
 }
 
 /// The file keeps what the node holds, and little more.

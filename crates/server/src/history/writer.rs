@@ -7,7 +7,6 @@ use std::time::Instant;
 
 use mles_common::io::thread::lock;
 use mles_sansio::Config;
-use mles_sansio::Scope;
 use mles_sansio::history::{Copies, Input};
 
 use crate::history::base::changes::{Changes, Missed, Stored, Turn};
@@ -166,7 +165,8 @@ impl Writer {
         };
         let database = opened(&mut self.database)?;
         database.unstored_stamps = None;
-        database.begin(&[])?;
+        database.begin()?;
+        database.note_running_time()?;
         database.record_stamps(&state, !self.has_failed)?;
         database.commit()
     }
@@ -232,15 +232,8 @@ impl Writer {
     /// Takes what has to outlive a failed transaction.
     fn keep(&mut self, taken: &mut Waiting) {
         self.settings.is_closed |= taken.changes.closes_file;
-        for correction in &taken.changes.corrections {
-            self.pending.turn.correct_dates(correction);
-            if correction.scope == Scope::All {
-                self.marks.newest = correction.apply(self.marks.newest);
-            }
-        }
-        if let Some(date) = taken.new.iter().map(|stored| stored.record.ts).max() {
-            self.marks.note_date(self.queue.machine.now(), date);
-        }
+        let positions = taken.new.iter().map(|stored| stored.record.ts);
+        self.marks.raise(positions.max().unwrap_or(0));
         self.pending
             .changes
             .append(std::mem::take(&mut taken.changes));
@@ -258,7 +251,7 @@ impl Writer {
         let has_turn = !turn.messages.is_empty() && !defers || turn.has_hole();
         if !new.is_empty() || !changes.is_empty() || has_turn || needs_upkeep {
             let database = opened(&mut self.database)?;
-            database.begin(&changes.corrections)?;
+            database.begin()?;
             database.make_room(new)?;
             new.retain(|stored| !database.is_forgotten(stored));
             database.insert(new)?;
@@ -271,7 +264,7 @@ impl Writer {
             && self.queue.is_saved()
         {
             let database = opened(&mut self.database)?;
-            database.begin(&[])?;
+            database.begin()?;
             database.fill_holes(missed)?;
             self.commit()?;
             self.missed_kept = None;
@@ -284,10 +277,6 @@ impl Writer {
 
     /// Adds the turn and the changes to the transaction, and commits it.
     fn commit(&mut self) -> Result<(), Trouble> {
-        // The next run needs the file's own trusted time.
-        if self.counters.health().is_unread {
-            self.pending.changes.time = None;
-        }
         let database = opened(&mut self.database)?;
         database.apply(&self.pending.turn, &self.pending.changes)?;
         database.commit()?;

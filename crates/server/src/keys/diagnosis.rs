@@ -80,7 +80,7 @@ pub(super) fn of_channel(item: &str) -> Option<&'static str> {
         )
     } else if item.contains("://") {
         Some("a channel's name is a link: write only the name")
-    } else if fields::from_value(item).is_some() {
+    } else if fields::begins_hiding(item) {
         Some(
             "a channel's name begins with from=, which hides no messages there: write from=2026-12-26 after a space and without a comma",
         )
@@ -96,11 +96,11 @@ pub(super) fn of_channel(item: &str) -> Option<&'static str> {
 /// A warning for a `from=` that has no effect on its line.
 pub(super) fn of_from(rule: &Rule, comment: Option<&str>) -> Option<&'static str> {
     let mut comment = comment.unwrap_or_default().split_whitespace();
-    match (rule.from, rule.rights.may_read()) {
+    match (fields::hidden_before(rule), rule.rights.may_read()) {
         (Some(_), false) => {
             Some("from= has no effect, because this line does not allow reading: remove it")
         }
-        (None, true) if comment.any(|word| fields::valid_from(word).is_some()) => Some(
+        (None, true) if comment.any(fields::hides) => Some(
             "from= is in the comment, so it hides no messages: move it before the #, or remove it",
         ),
         _ => None,

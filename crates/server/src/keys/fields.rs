@@ -1,4 +1,4 @@
-//! The optional fields of a line: the expiry date, `from=` and `rate=`. They follow the channels or the name, in any order.
+//! The optional fields of a line: the expiry date, `from=`, `after=` and `rate=`. They follow the channels or the name, in any order.
 
 use jiff::Timestamp;
 use jiff::civil::Date;
@@ -6,6 +6,7 @@ use jiff::tz::Offset;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Rule;
 use mles_sansio::control::SendRate;
+use mles_sansio::history::TimeNote;
 
 use super::line::{DATE_FORM, DAY_MICROS, Mistake, is_date, parse_last_day};
 use super::{dates, rate};
@@ -16,6 +17,10 @@ pub(super) fn read(words: &[&str], rule: &mut Rule) -> Result<(), Mistake> {
         if let Some(time) = from_value(word) {
             if rule.from.replace(parse_from(time)?).is_some() {
                 return Err("from= is given twice: remove one");
+            }
+        } else if let Some(position) = value(word, "after=") {
+            if rule.after.replace(parse_after(position)?).is_some() {
+                return Err("after= is given twice: remove one");
             }
         } else if let Some(text) = value(word, "rate=") {
             if rule.rate.replace(rate::parse(text)?).is_some() {
@@ -43,13 +48,16 @@ pub(super) fn read(words: &[&str], rule: &mut Rule) -> Result<(), Mistake> {
 
 /// Sets the fields at the end of a name, because operators append to lines. Returns the name without them.
 ///
-/// A repeated field and an invalid `from=` stay in the name, where they disable the line.
+/// A repeated field and an invalid `from=` or `after=` stay in the name, where they disable the line.
 pub(super) fn read_after_name<'a>(text: &'a str, rule: &mut Rule) -> Result<&'a str, Mistake> {
     let mut name = text.trim_matches(is_blank);
     while let Some((before, word)) = name.rsplit_once(char::is_whitespace) {
         let word = word.trim_start_matches(is_blank);
         match valid_from(word) {
             Some(time) if rule.from.is_none() => rule.from = Some(time),
+            _ if rule.after.is_none() && valid_after(word).is_some() => {
+                rule.after = valid_after(word)
+            }
             _ if rule.rate.is_none() && valid_rate(word).is_some() => rule.rate = valid_rate(word),
             _ if rule.end.is_none() && is_date(word) => rule.end = Some(parse_last_day(word)?),
             _ => break,
@@ -59,8 +67,18 @@ pub(super) fn read_after_name<'a>(text: &'a str, rule: &mut Rule) -> Result<&'a 
     Ok(name)
 }
 
+/// Whether a word begins like a field that hides messages.
+pub(super) fn begins_hiding(word: &str) -> bool {
+    from_value(word).or(value(word, "after=")).is_some()
+}
+
+/// Whether a word is such a field.
+pub(super) fn hides(word: &str) -> bool {
+    valid_from(word).or(valid_after(word)).is_some()
+}
+
 /// The text after `from=`, if the word begins with that.
-pub(super) fn from_value(word: &str) -> Option<&str> {
+fn from_value(word: &str) -> Option<&str> {
     value(word, "from=")
 }
 
@@ -75,8 +93,27 @@ pub(super) fn valid_rate(word: &str) -> Option<SendRate> {
 }
 
 /// The time of a word that is a valid `from=`.
-pub(super) fn valid_from(word: &str) -> Option<u64> {
+fn valid_from(word: &str) -> Option<u64> {
     parse_from(from_value(word)?).ok()
+}
+
+fn valid_after(word: &str) -> Option<u64> {
+    parse_after(value(word, "after=")?).ok()
+}
+
+/// A date or a time in seconds would hide nothing, so a position must have all its digits.
+fn parse_after(text: &str) -> Result<u64, Mistake> {
+    let position = text.parse().ok().filter(|_| text.len() == 16);
+    position
+        .filter(|position| *position < TimeNote::LATEST)
+        .ok_or(
+            "after= needs the 16 digits that mles invite --from now writes: for a date, use from=",
+        )
+}
+
+/// The position or the date before which a rule hides messages.
+pub fn hidden_before(rule: &Rule) -> Option<u64> {
+    rule.from.max(rule.after)
 }
 
 /// The start of a date in UTC, or an RFC 3339 time, in microseconds since 1970.

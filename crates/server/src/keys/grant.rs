@@ -6,6 +6,7 @@ use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rule};
 
 use super::edit::{Edit, KeyText};
+use super::fields::hidden_before;
 use super::narrow::reservation;
 use super::patterns::{describe, includes, overlap, write};
 
@@ -23,8 +24,24 @@ pub struct Grant {
     pub channels: Vec<Channels>,
     /// Hides older messages of the added channels. In microseconds since 1970.
     pub from: Option<u64>,
+    /// The same with a position.
+    pub after: Option<u64>,
     /// Adds the permission `list` for the channels.
     pub may_list: bool,
+}
+
+impl Grant {
+    fn hides_older(&self) -> bool {
+        self.from.or(self.after).is_some()
+    }
+
+    /// The `from=` and the `after=` that the channels get for the key of this line.
+    fn floor(&self, holder: &Rule) -> (Option<u64>, Option<u64>) {
+        match self.hides_older() {
+            true => (self.from, self.after),
+            false => (holder.from, holder.after),
+        }
+    }
 }
 
 /// A key file in which keys have other channels.
@@ -69,7 +86,7 @@ impl KeyText<'_> {
                 rule.rights,
                 rule.may_moderate,
                 rule.end,
-                grant.from.or(rule.from),
+                grant.floor(rule),
                 rule.name.clone(),
             )
         };
@@ -91,7 +108,7 @@ impl KeyText<'_> {
                     ));
                 }
                 let adds_list = grant.may_list && !lines.iter().all(|line| line.may_list);
-                if grant.from.is_some() || adds_list {
+                if grant.hides_older() || adds_list {
                     let line = self.own_line(lines[0], applying(&all, rule), grant, unix)?;
                     if !lines.contains(&&line) && added.insert(line.clone()) {
                         edit.added.push(line);
@@ -156,14 +173,15 @@ impl KeyText<'_> {
         if grant.from.is_some_and(|from| holder.is_expired(from)) {
             return Err(format!("a key of {who} expires before --from: omit --from"));
         }
-        if grant.from.is_some() && holder.key.as_ref() == self.shared {
+        if grant.hides_older() && holder.key.as_ref() == self.shared {
             return Err(format!(
                 "--from would hide nothing, because {who} has the shared key"
             ));
         }
         // The earliest value among the lines that apply counts (V4.5).
         for (number, rule) in applying {
-            let reads_older = rule.rights.may_read() && rule.from < grant.from;
+            let reads_older =
+                rule.rights.may_read() && hidden_before(rule) < grant.from.max(grant.after);
             let is_granted =
                 |listed: &&Channels| grant.channels.iter().any(|new| overlap(listed, new));
             if !rule.is_expired(unix)
@@ -178,7 +196,7 @@ impl KeyText<'_> {
         }
         let mut line = holder.clone();
         line.channels.clone_from(&grant.channels);
-        line.from = grant.from.or(holder.from);
+        (line.from, line.after) = grant.floor(holder);
         line.may_list |= grant.may_list;
         Ok(line)
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use mles_sansio::Key;
 use mles_sansio::access::{Channels, Rule};
 
+use super::fields::hidden_before;
 use super::{Line, patterns};
 
 /// A warning for each such line. `unix` is the time in microseconds since 1970.
@@ -16,7 +17,7 @@ pub(super) fn warnings(lines: &[(usize, Line)], unix: u64) -> Vec<String> {
         by_key.entry(key_of(rule)).or_default().push((number, rule));
     }
     let (mut warnings, mut comparisons) = (Vec::new(), 0_usize);
-    for (number, rule) in readers.filter(|(_, rule)| rule.from.is_some()) {
+    for (number, rule) in readers.filter(|(_, rule)| hidden_before(rule).is_some()) {
         let open = rule.key.as_ref().and_then(|_| by_key.get(&None));
         let others = by_key.get(&key_of(rule)).into_iter().chain(open).flatten();
         for (other_number, other) in others.filter(|(other, _)| *other != number) {
@@ -29,7 +30,7 @@ pub(super) fn warnings(lines: &[(usize, Line)], unix: u64) -> Vec<String> {
                 ));
                 return warnings;
             }
-            if other.from < rule.from && share_a_channel(rule, other) {
+            if hidden_before(other) < hidden_before(rule) && share_a_channel(rule, other) {
                 let reader = if other.key.is_some() {
                     "the same key"
                 } else {

@@ -172,6 +172,9 @@ impl Line {
         if let Some(from) = rule.from.map(fields::write_from) {
             _ = write!(text, "; can't read messages from before {from} (UTC)");
         }
+        if rule.after.is_some() {
+            text += "; can't read messages from before its invitation";
+        }
         if let Some(rate) = &rule.rate {
             _ = write!(text, "; send rate {}", rate::write(rate));
         }
@@ -194,6 +197,9 @@ impl fmt::Display for Line {
         }
         if let Some(from) = rule.from {
             write!(f, "  from={}", fields::write_from(from))?;
+        }
+        if let Some(after) = rule.after {
+            write!(f, "  after={after:016}")?;
         }
         if let Some(rate) = &rule.rate {
             write!(f, "  rate={}", rate::write(rate))?;
@@ -222,10 +228,13 @@ pub(super) fn split_at_word<'a>(text: &'a str, start: &str) -> (&'a str, Option<
     (text, None)
 }
 
-/// The position of `from=` in a name, unless the name begins with it.
+/// The position of `from=` or `after=` in a name, unless the name begins with it.
 fn find_from(name: &str) -> Option<usize> {
-    let (before, value) = split_at_word(name, "from=");
-    value.map(|_| before.len()).filter(|at| *at > 0)
+    let find = |field| {
+        let (before, value) = split_at_word(name, field);
+        value.map(|_| before.len()).filter(|at| *at > 0)
+    };
+    find("from=").or_else(|| find("after="))
 }
 
 pub fn parse_who(who: &str) -> Result<Name, Mistake> {
@@ -266,7 +275,7 @@ fn parse_channels(list: &str) -> Result<Vec<Channels>, Mistake> {
         if has_date(item) || is_member.contains(&true) {
             return Err("a date or name= is among the channels: they follow them, without a comma");
         }
-        if fields::valid_from(item).is_some() {
+        if fields::hides(item) {
             return Err("from= is among the channels: it follows them, without a comma");
         }
         if fields::valid_rate(item).is_some() {
@@ -403,7 +412,7 @@ pub(super) const DATE_FORM: Mistake = "the expiry date must have the form 2027-0
 pub(super) const DATE_IN_NAME: Mistake = "the name contains a date, so this line is disabled: write one expiry date in \
      the form 2027-01-31, or put the name in quotes if it is correct";
 
-pub(super) const FROM_IN_NAME: Mistake = "the name contains from=, so this line is disabled: write from= once, in the \
+pub(super) const FROM_IN_NAME: Mistake = "the name contains from= or after=, so this line is disabled: write it once, in the \
      form from=2026-12-26, or put the name in quotes if it is correct";
 
 const DATE_SEPARATORS: [char; 3] = ['-', '.', '/'];

@@ -96,6 +96,7 @@ fn intersection(old: &Rule, new: &Rule) -> Option<Rule> {
     }
     rule.end = old.end.into_iter().chain(new.end).min();
     rule.from = old.from.max(new.from);
+    rule.after = old.after.max(new.after);
     rule.may_moderate &= new.may_moderate;
     rule.may_list &= new.may_list;
     Some(rule)

@@ -20,7 +20,7 @@
 //! | `requests.rs` | parses requests, and answers those of `mles erase` |
 //! | `operator.rs`, `lists.rs`, `diagnosis.rs` | answer the other requests |
 //! | `alerts.rs` | publishes the lasting problems of the status |
-//! | `clock.rs` | both sides of `mles trust-clock` |
+//! | `clock.rs` | the counter, and the problems of clocks |
 //! | `rows.rs`, `status.rs` | the content of replies |
 //! | `client.rs` | finds a server, and sends requests |
 //! | `preview.rs` | explains a filter to the operator |
@@ -29,7 +29,7 @@
 
 pub(crate) mod alerts;
 mod client;
-pub mod clock;
+mod clock;
 mod diagnosis;
 pub(crate) mod fuzz;
 mod lists;

@@ -8,7 +8,6 @@ use mles_sansio::{Event, Input, Instant, Notice, Now, Output, control, history};
 use crate::Node;
 use crate::base::inbox::{Arrival, Message, NodeThread};
 use crate::history::Recorder;
-use crate::history::base::losses::to_row;
 use crate::operate::metrics::Meter;
 use crate::peers::registry::DialTarget;
 use crate::push::Push;
@@ -117,7 +116,6 @@ impl<'a> Driver<'a> {
                 }
                 Output::Control(_) => answer = Some(output),
                 Output::Silence(output) => self.history.record_watch(output),
-                Output::CorrectDates(correction) => self.history.correct_dates(&[correction]),
                 Output::Push(output) => for_push.push(output),
                 Output::Dial { peer } => run_side_effect(SideEffect::Dial(DialTarget::Peer(peer))),
                 Output::DialBridge { bridge, dial } => {
@@ -177,8 +175,6 @@ fn execute_history(recorder: &mut Recorder, output: history::Output) {
         history::Output::Fetch(fetch) => recorder.fetch(*fetch),
         history::Output::Commit(commit) => recorder.report(*commit),
         history::Output::Copy(copies) => recorder.copy(copies),
-        history::Output::TrustedTime(time) => recorder.record_time(*time),
-        history::Output::GeneralLoss(loss) => recorder.record_hole(to_row(*loss), false),
         history::Output::Closed => recorder.close_file(),
         history::Output::Evicted(channel) => {
             tracing::warn!(

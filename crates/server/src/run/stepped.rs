@@ -240,11 +240,6 @@ impl Services {
         reading.delete(&message.record, None).ok()
     }
 
-    /// The input of `mles trust-clock`.
-    pub fn confirmation(&self) -> mles_sansio::history::Input {
-        self.history.confirmation()
-    }
-
     /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done
     /// nothing.
     pub fn erase(&self, channel: &str, name: Option<String>, since: Option<u64>) -> Option<bool> {

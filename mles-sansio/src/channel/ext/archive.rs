@@ -6,7 +6,7 @@ use core::hash::{Hash, Hasher};
 use super::losses::{Losses, Mark};
 use super::survey::SurveyState;
 use crate::api::{Config, Entry, EntryId, Instant, NodeId, Record};
-use crate::channel::{Channel, DateCorrection};
+use crate::channel::Channel;
 use crate::history::IdRange;
 use crate::history::stamps::{Change, Stamps};
 use crate::wire::header;
@@ -52,17 +52,6 @@ impl ArchiveState {
     pub(crate) fn note_entry(&mut self, ts: u64) {
         if self.known_from == u64::MAX {
             self.known_from = ts;
-        }
-    }
-
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
-        let correct = |ts: &mut u64| *ts = correction.apply(*ts);
-        if self.known_from != u64::MAX {
-            correct(&mut self.known_from);
-        }
-        self.early_copies.dates().for_each(correct);
-        if let SurveyState::Done { created, first_use } = &mut self.survey {
-            [created, first_use].into_iter().for_each(correct);
         }
     }
 

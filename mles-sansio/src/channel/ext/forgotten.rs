@@ -109,16 +109,6 @@ impl Forgotten {
         let losses = channel.into_iter().flat_map(|channel| channel.losses.own());
         losses.chain(&self.of_all_channels).copied().collect() // V2.1, V2.5
     }
-
-    pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
-        let recent = self
-            .recent
-            .iter_mut()
-            .flat_map(|channel| channel.losses.dates().chain([&mut channel.lost.ts]));
-        recent
-            .chain(self.earlier.iter_mut().map(|lost| &mut lost.ts))
-            .chain(self.of_all_channels.iter_mut().map(|mark| &mut mark.ts))
-    }
 }
 
 impl Channels {

@@ -203,16 +203,4 @@ impl Losses {
             }
         }
     }
-
-    pub(crate) fn dates(&mut self) -> impl Iterator<Item = &mut u64> {
-        self.own
-            .iter_mut()
-            .chain(&mut self.inherited)
-            .chain(
-                self.despite_wait
-                    .iter_mut()
-                    .flat_map(|losses| &mut losses.own),
-            )
-            .map(|mark| &mut mark.ts)
-    }
 }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use crate::access::Channels as Pattern;
+use crate::access::Floor;
 use crate::api::{GroupId, Name};
 use crate::channel::Channel;
 use crate::channel::channels::Channels;
@@ -16,7 +17,7 @@ use crate::feed::Scope;
 pub(crate) struct Observer {
     pub(crate) id: GroupId,
     /// It may not read older messages (V4.5).
-    pub(crate) from: u64,
+    pub(crate) from: Floor,
 }
 
 impl Channel {
@@ -25,10 +26,10 @@ impl Channel {
         self.holds > 0 && self.members.is_empty() && self.history.is_empty()
     }
 
-    /// The groups of the feeds that may read a message of this time.
-    pub(crate) fn feeds(&self, ts: u64) -> impl Iterator<Item = GroupId> {
+    /// The groups of the feeds that may read a message with this position and date.
+    pub(crate) fn feeds(&self, (ts, date): (u64, u64)) -> impl Iterator<Item = GroupId> {
         let reads = move |it: &&Observer| {
-            let is_visible = it.from <= ts; // Z2.1
+            let is_visible = it.from.admits_at(ts, date); // Z2.1
             is_visible && it.id != GroupId::SILENCE
         };
         self.observers.iter().filter(reads).map(|it| it.id)
@@ -81,7 +82,7 @@ impl Channels {
     }
 
     /// Each channel of a scope once, with the time before which its messages are hidden.
-    pub(crate) fn matching(&self, scope: &Scope) -> Vec<(GroupId, u64)> {
+    pub(crate) fn matching(&self, scope: &Scope) -> Vec<(GroupId, Floor)> {
         let mut found = Vec::new();
         for (pattern, from) in scope.patterns() {
             match pattern {
@@ -106,7 +107,7 @@ impl Channels {
         let observers = existing.unwrap_or_else(|| self.observers_of_new(name));
         let groups = observers
             .into_iter()
-            .filter(|it| it.from <= ts)
+            .filter(|it| it.from.position <= ts)
             .map(|it| it.id);
         groups.filter(|it| *it != GroupId::SILENCE).collect()
     }
@@ -130,7 +131,7 @@ impl Channels {
     pub(crate) fn observers_of_new(&self, name: &str) -> Vec<Observer> {
         let mut observers = Vec::new();
         for (id, scope) in &self.prefixes {
-            if let Some(from) = scope.hidden_before(name) {
+            if let Some(from) = scope.floor(name) {
                 observers.reserve_exact(1);
                 observers.push(Observer { id: *id, from });
             }

@@ -1,5 +1,6 @@
 //! The readers of a message that do not get the plain broadcast.
 
+use crate::api::Record;
 use crate::channel::Channel;
 
 #[derive(Clone, Copy)]
@@ -16,12 +17,11 @@ pub(crate) struct Readers {
 }
 
 impl Channel {
-    /// The readers of a message with this date.
-    pub(crate) fn readers(&self, ts: u64) -> Readers {
+    pub(crate) fn readers(&self, record: &Record) -> Readers {
         Readers {
             with_token: self.members.with_token,
             with_stubs: self.members.with_stubs,
-            is_restricted: ts < self.members.hidden_before,
+            is_restricted: !self.members.floor.admits(record),
             is_observed: !self.observers.is_empty(),
             has_subscriptions: self.has_subscriptions,
         }

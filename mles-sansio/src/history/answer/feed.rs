@@ -7,7 +7,8 @@ use core::cmp::Reverse;
 use core::ops::ControlFlow;
 
 use crate::Arc;
-use crate::api::{EntryId, Name};
+use crate::api::{EntryId, Name, Now};
+use crate::context::clock::Clock;
 use crate::feed::{Scope, Start};
 use crate::history::lookup::Lookup;
 use crate::history::{
@@ -37,7 +38,8 @@ impl FeedKey {
 pub(crate) struct FeedFetch {
     pub(crate) scope: Scope,
     pub(crate) retentions: Arc<Retentions>,
-    pub(crate) now: u64,
+    pub(crate) clock: Clock,
+    pub(crate) now: Now,
     /// The highest stamp at the time of the request.
     pub(crate) head: u64,
     pub(crate) start: Start,
@@ -76,7 +78,7 @@ impl FeedFetch {
             .filter(|keep| keep.keeps_older())?;
         Some(Floors {
             hidden,
-            expired: keep.expired_before(self.now),
+            expired: self.clock.expired_before(keep, self.now),
         })
     }
 

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::{Found, Queries, View, Visitor};
+use super::{Queries, View, Visitor};
 use crate::history::{Archived, Position};
 
 /// Limit on the payloads of a page, in bytes. A single message may exceed it.
@@ -42,18 +42,6 @@ pub struct Page {
 }
 
 impl<A: Queries> View<A> {
-    /// A correction (V8.3) may have given an earlier date to the message at which the previous page began.
-    fn current(&self, position: Position) -> Result<Position, A::Error> {
-        let newest = self.window.messages.last();
-        if position != Position::END
-            && newest.is_none_or(|newest| newest.ts < position.ts)
-            && let Found::Message(message) = self.find(position.id)?
-        {
-            return Ok(position.min(Position::of(&message.record)));
-        }
-        Ok(position)
-    }
-
     /// Scans backwards, but visits a stub between two scans, when the archive can be read.
     fn scan_back_with_pauses(
         &self,
@@ -78,6 +66,35 @@ impl<A: Queries> View<A> {
                 return Ok(holes);
             }
         }
+    }
+
+    /// Where a page ends that contains the messages before a date (V8.2).
+    pub fn before_date(&self, date: u64) -> Result<Position, A::Error> {
+        // The position and the date of the newest message before a position, and whether the two differ.
+        let newest_before = |ts| {
+            let mut newest = None;
+            self.scan_back(
+                Position::before_time(ts),
+                &mut |Archived { record, .. }| {
+                    newest = Some((record.ts, record.date(), record.other_date.is_some()));
+                    ControlFlow::Break(())
+                },
+            )?;
+            Ok(newest)
+        };
+
+        // While the counter is ahead of the clock, an earlier date can have a later position.
+        let (mut low, mut high, mut end) = (date, Position::END.ts, date);
+        let mut probe = high;
+        while low < high {
+            match newest_before(probe)? {
+                Some((ts, its_date, true)) if its_date >= date => high = ts,
+                Some((ts, its_date, _)) if its_date < date => (low, end) = (probe, end.max(ts + 1)),
+                Some(_) | None => low = probe,
+            }
+            probe = low + high.saturating_sub(low).div_ceil(2);
+        }
+        Ok(Position::before_time(end))
     }
 
     /// Walks backwards until the page is full, or the search has done its share of work.
@@ -117,7 +134,7 @@ impl<A: Queries> View<A> {
             }
             ControlFlow::Continue(())
         };
-        let before = self.current(request.before)?;
+        let before = request.before;
         let holes = match request.search {
             Some(_) => self.scan_back_with_pauses(before, visit)?,
             None => self.scan_back(before, visit)?,
@@ -130,7 +147,7 @@ impl<A: Queries> View<A> {
         }
         if request.before == Position::END {
             page.precedes_hole = holes.iter().any(|ts| *ts > previous); // V6.1
-            // Corrected dates can be equal, and the end of a hole can arrive after all.
+            // Positions can be equal, and the end of a hole can arrive after all.
             if let Some(newest) = page.messages.last_mut() {
                 newest.follows_hole |= holes.contains(&newest.record.ts);
             }

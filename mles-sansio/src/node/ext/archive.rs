@@ -20,7 +20,9 @@ impl Node {
     pub(crate) fn handle_history(&mut self, input: Input) {
         match input {
             Input::RestoreDeletion(deletion) => {
-                self.cx.stamps.raise(deletion.newest.min(self.cx.now.unix));
+                self.cx
+                    .stamps
+                    .raise(deletion.newest.min(self.cx.clock.counter()));
                 self.delete(deletion, Cause::Restored);
             }
             Input::GeneralLoss(loss) => self.record_general_loss(loss),
@@ -89,13 +91,6 @@ impl Node {
                 links.offer(&self.cx, &channel, None, |_, _| true);
             }
             Input::Copied(id, merge) => self.finish_copies(id, merge.as_deref()),
-            Input::TrustClock { floor } => {
-                self.cx.trust_clock();
-                if let Some(calendar) = &mut self.cx.calendar {
-                    calendar.floor = floor;
-                }
-                self.check_dates();
-            }
             Input::Committed { conn, last } => {
                 self.sessions.report_commit(&mut self.cx, conn, last)
             }
@@ -117,7 +112,7 @@ impl Node {
             (mark, channel.archive.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
-            cx.stamps.doubt(&loss.channel, loss.ts, cx.now.unix); // Z3.6
+            cx.stamps.doubt(&loss.channel, loss.ts, cx.clock.counter()); // Z3.6
             self.sessions.report_live_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
             self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.11
@@ -145,7 +140,7 @@ impl Node {
             return;
         };
         let mut fetch = Fetch::with_purpose(Purpose::Refill(group), channel.name.clone());
-        fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
+        fetch.ask_for_window(&cx.config, cx.expired_before(Some(keep)));
         cx.channels
             .update(group, |it| it.archive.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
@@ -216,16 +211,17 @@ impl Node {
     ///
     /// Why the caller may not read the channel.
     pub fn window(&self, now: Now, caller: &Caller) -> Result<Window, Rejection> {
-        let from = self
+        let floor = self
             .identify(now, &caller.without_feed(), Rights::Read)?
-            .from;
+            .floor();
+        let from = floor.position;
         let retentions = self.cx.config.retentions();
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
-        let expired_before = keep.map_or(0, |keep| keep.expired_before(now.unix));
+        let expired_before = keep.map_or(0, |keep| self.cx.clock.expired_before(keep, now));
         let channel = self.cx.channels.by_name(&caller.channel).into_iter();
         let histories = channel.clone().map(|it| &it.history);
         let messages = histories.flat_map(|all| all.messages().filter(|it| !all.is_repeat(it))); // V7.6
-        let visible = messages.filter(|it| it.ts >= from.max(expired_before)); // V4.2, V4.5
+        let visible = messages.filter(|it| floor.admits(it) && it.ts >= expired_before); // V4.2, V4.5
         let mut messages: Vec<Record> = visible.cloned().collect();
         messages.sort_unstable_by_key(|it| it.order());
         let skips = channel
@@ -251,9 +247,9 @@ impl Node {
             skips,
             has_peers: self.cx.config.peering.takes_peers() || self.links().next().is_some(),
             own_server: EntryId::new(self.cx.node_id, 0).server,
-            run_start: self.cx.wall_clock.earliest,
+            run_start: self.cx.clock.started,
             from,
-            awaits_clock: self.cx.is_raised_for_now(from),
+            floor,
             expired_before,
         })
     }
@@ -295,7 +291,6 @@ impl Node {
         self.peering
             .links
             .offer_entry(cx, (&channel, group), &record, link);
-        cx.store_time(true);
         if record.stamp <= record.ts || !cx.stamps.are_stored() {
             record.stamp = 0;
         }

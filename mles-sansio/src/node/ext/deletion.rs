@@ -59,7 +59,7 @@ impl Node {
         let reader = self.identify(now, caller, Rights::Read);
         let reader = reader.map_err(DeleteRefusal::Rejected)?;
         // V4.5
-        if message.ts < reader.from {
+        if !reader.floor().admits(message) {
             return Err(DeleteRefusal::Hidden);
         }
         // V3.2

@@ -50,10 +50,13 @@ impl Node {
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
-        send_to_feeds(&mut self.cx, group, record.ts, |stamps, name| {
-            feed::entry(stamps, name, record)
-        });
-        self.note_message(group, record.ts);
+        send_to_feeds(
+            &mut self.cx,
+            group,
+            (record.ts, record.date()),
+            |stamps, name| feed::entry(stamps, name, record),
+        );
+        self.note_message(group, (record.ts, record.date()));
     }
 
     /// Checks whether a caller could open a feed now.
@@ -64,8 +67,12 @@ impl Node {
         list: &List,
     ) -> Result<Identity, Refusal> {
         let shared_key = self.cx.config.key.as_ref();
-        let (identity, scope) =
-            caller.identify_feed(self.sessions.rules(), shared_key, list, now.unix)?;
+        let (identity, scope) = caller.identify_feed(
+            self.sessions.rules(),
+            shared_key,
+            list,
+            self.cx.dated(now).unix,
+        )?;
         let client = (identity.who.as_ref(), &*identity.uid, caller.source);
         let within_limits = self
             .sessions

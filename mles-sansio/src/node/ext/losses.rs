@@ -14,6 +14,7 @@ impl Node {
         let mark = Mark::of(loss, Noticed::Earlier);
         let noticed = self.noticed_in_store(&loss.channel);
         let reaches = |known: &Mark| known.origin == mark.origin && known.seq >= mark.seq;
+        self.cx.raise_counter(loss.ts);
         self.cx.stamps.raise(mark.stamp);
         let Some(group) = self.cx.channels.id(&loss.channel) else {
             if !self
@@ -47,7 +48,7 @@ impl Node {
     /// The store supplies news of a channel. Before the start, no reader can have passed their place (Z3.6).
     fn note_change(&mut self, channel: &Name, ts: u64) {
         if self.has_started() {
-            self.cx.stamps.doubt(channel, ts, self.cx.now.unix);
+            self.cx.stamps.doubt(channel, ts, self.cx.clock.counter());
         }
     }
 
@@ -57,10 +58,7 @@ impl Node {
 
     /// V2.5
     pub(super) fn record_general_loss(&mut self, loss: GeneralLoss) {
-        if let Some(calendar) = &mut self.cx.calendar {
-            calendar.note_date_of_loss(loss.ts, self.cx.now); // V8.3
-        }
-
+        self.cx.raise_counter(loss.ts);
         let (mark, channels) = (Mark::from(loss), &mut self.cx.channels);
         let former = channels.forgotten.of_all_channels;
         // The same loss gets a later date each time that the store finds the same damage again.

@@ -17,7 +17,7 @@ use crate::wire::header;
 /// The holder of the key may write to no channel.
 pub fn check_writer(node: &Node, now: Now, key: Option<&Key>) -> Result<(), Rejection> {
     let may_write = match (node.sessions.rules(), &node.cx.config.key) {
-        (Some(rules), _) => rules.allows_writing(key, now.unix),
+        (Some(rules), _) => rules.allows_writing(key, node.cx.dated(now).unix),
         (None, Some(shared)) => key.is_some_and(|key| key.digest() == shared.digest()),
         (None, None) => true,
     };
@@ -63,7 +63,10 @@ impl Node {
             (Some(_) | None, ..) => return Ok(None),
         };
         let key = rules.known_key(key).ok_or(denied(Denial::UnknownKey))?;
-        let current = rules.of_key(key).iter().find(|it| !it.is_expired(now.unix));
+        let current = rules
+            .of_key(key)
+            .iter()
+            .find(|it| !it.is_expired(self.cx.dated(now).unix));
         Ok(Some(current.ok_or(denied(Denial::Expired))?.who.clone()))
     }
 
@@ -92,7 +95,7 @@ impl Node {
             _ if caller.is_host => caller.identify_by_key(None),
             (Some(list), _) if needs == Rights::Read => self.identify_feed(now, caller, list),
             (Some(_), _) => Err(Refusal::new(Denial::ReadOnly, None)),
-            (None, Some(rules)) => caller.identify_by_rules(rules, needs, now.unix),
+            (None, Some(rules)) => caller.identify_by_rules(rules, needs, self.cx.dated(now).unix),
             (None, None) => caller.identify_by_key(self.cx.config.key.as_ref()),
         };
         identity.map_err(Rejection::Denied)
@@ -177,6 +180,11 @@ impl Node {
             Ok(Published {
                 id,
                 ts,
+                date: self
+                    .cx
+                    .clock
+                    .other_date(ts, self.cx.now.unix)
+                    .map_or(ts, Into::into),
                 cursor,
                 is_kept,
                 sender,
@@ -226,10 +234,14 @@ impl Node {
             sent,
             who,
         };
-        let now = cx.time_of_entry();
         let accepted = cx.channels.update(group, |channel| {
-            let accepted =
-                channel.accept_own(now, cx.node_id, message, &mut cx.stamps, &cx.config)?;
+            let accepted = channel.accept_own(
+                (&mut cx.clock, cx.now.unix),
+                cx.node_id,
+                message,
+                &mut cx.stamps,
+                &cx.config,
+            )?;
             // Feeds get the message even if the history does not admit it.
             let is_held = accepted.readers.is_observed && channel.history.is_empty();
             channel.holds += u32::from(is_held);

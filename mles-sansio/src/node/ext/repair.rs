@@ -52,7 +52,9 @@ impl Node {
         let lacking = records.filter(|record| !self.holds(&copies.channel, record));
         if let Some(ts) = lacking.map(|record| record.ts).max() {
             self.cx.stamps.reserve(copies.supply.messages.len() as u64);
-            self.cx.stamps.doubt(&copies.channel, ts, self.cx.now.unix);
+            self.cx
+                .stamps
+                .doubt(&copies.channel, ts, self.cx.clock.counter());
         }
         self.cx.emit_history(Output::Copy(copies));
     }
@@ -69,7 +71,9 @@ impl Node {
                     .record_change(&self.cx, channel, Some(record.id().into()));
             }
             for (_, end) in &merge.holes {
-                self.cx.stamps.doubt(channel, end.ts, self.cx.now.unix);
+                self.cx
+                    .stamps
+                    .doubt(channel, end.ts, self.cx.clock.counter());
             }
             for of_origin in merge
                 .messages
@@ -90,7 +94,7 @@ impl Node {
             for record in runs.filter_map(|run| Some(&run.last()?.record)) {
                 if let Some(sent) = record
                     .sent
-                    .filter(|_| record.ts + RESEND_AGE_MAX > self.cx.now.unix)
+                    .filter(|_| record.ts + RESEND_AGE_MAX > self.cx.clock.counter())
                 {
                     self.sessions.remember_sent(&self.cx, channel, sent); // V7.4
                 }
@@ -113,7 +117,7 @@ impl Node {
     /// For the window, a message that only the archive has got is a loss (V9.8).
     fn note_copy(&mut self, link: ConnId, merge: &Merge, record: &Record) {
         let (name, copy) = (&merge.channel, Position::of(record));
-        self.cx.stamps.doubt(name, copy.ts, self.cx.now.unix); // Z3.6
+        self.cx.stamps.doubt(name, copy.ts, self.cx.clock.counter()); // Z3.6
         // The copies that are still to come belong to the same loss, so that members get one notice.
         let holes = merge
             .holes

@@ -2,9 +2,9 @@
 
 use crate::api::{Config, Input, Name, Notice, Now, Output, Record, Seed};
 use crate::bridge::Bridges;
+use crate::context::clock::Clock;
 use crate::context::{Deadline, Work};
-use crate::history::calendar::Calendar;
-use crate::history::{self, GeneralLoss, Restored, StoredState, StoredTime};
+use crate::history::{self, Restored, StoredState};
 use crate::node::Node;
 
 impl Node {
@@ -24,6 +24,11 @@ impl Node {
         let mut restored = Restored::default();
         // A bridge would dial for a watched channel, and nobody executes the outputs yet.
         let bridges = core::mem::replace(&mut node.bridges, Bridges::new(seed, &[]));
+
+        // This run's positions follow all stored ones.
+        let stamped = stored.stamps.as_ref().map_or(0, |stamps| stamps.highest);
+        node.cx.clock = Clock::new(stored.time.notes, stored.time.highest.max(stamped));
+        node.cx.upgrade = stored.time.upgrade;
         node.begin_step(now);
 
         // Deletions come first, so that no deleted message evicts another one.
@@ -46,15 +51,14 @@ impl Node {
         }
         node.restore_watches(stored.watches);
 
-        // This run's dates and stamps follow all stored ones.
-        if let Some(time) = stored.time {
-            node.start_calendar(time, &stored.general_losses);
-        }
         let cx = &mut node.cx;
         if let Some(stamps) = stored.stamps.filter(|_| cx.config.archive.is_some()) {
             cx.stamps
-                .restore(&stamps, &mut cx.channels, cx.node_id, now.unix);
+                .restore(&stamps, &mut cx.channels, cx.node_id, cx.clock.counter());
+            cx.clock.raise(cx.stamps.head());
         }
+        cx.clock.started = cx.clock.counter();
+        cx.stamps.has_jumped = false;
 
         node.finish_step(now);
         node.take_restore_outputs(&mut restored);
@@ -80,15 +84,5 @@ impl Node {
             restored.invalid += u64::from(is_invalid);
             restored.has_evicted |= matches!(output, Output::History(history::Output::Evicted(_)));
         }
-    }
-
-    fn start_calendar(&mut self, stored: StoredTime, losses: &[GeneralLoss]) {
-        let newest = stored.newest.max(self.cx.channels.latest_date);
-        let mut calendar = Calendar::new(self.cx.now, stored.trusted, newest);
-        for loss in losses {
-            calendar.note_date_of_loss(loss.ts, self.cx.now); // V8.3
-        }
-        self.cx.calendar = Some(calendar);
-        self.arm_clock_check();
     }
 }

@@ -8,11 +8,11 @@ use crate::silence::{Input, Watch};
 
 impl Node {
     /// A channel has a new or restored message of this time.
-    pub(crate) fn note_message(&mut self, group: GroupId, ts: u64) {
+    pub(crate) fn note_message(&mut self, group: GroupId, time: (u64, u64)) {
         let channel = self.cx.channels.get(group);
         let watched = channel.filter(|it| it.observers.iter().any(|it| it.id == GroupId::SILENCE));
         if let Some(name) = watched.map(|it| it.name.clone()) {
-            self.silence.note_message(&mut self.cx, &name, ts);
+            self.silence.note_message(&mut self.cx, &name, time);
             self.follow_watches();
         }
     }

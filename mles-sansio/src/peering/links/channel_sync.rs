@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use core::hash::{Hash, Hasher};
 
 use crate::api::{Instant, NodeId, Record};
-use crate::channel::{DateCorrection, History, Mark, Position, VersionVector};
+use crate::channel::{History, Mark, Position, VersionVector};
 
 /// The state of a channel on a link.
 #[derive(Clone, Debug)]
@@ -102,21 +102,6 @@ impl ChannelSync {
     /// Sets what the other end has, and starts over at the oldest entry.
     pub(crate) fn reset_peer_versions(&mut self, have: impl Iterator<Item = (NodeId, u64)>) {
         self.peer_versions = have.collect();
-        self.scanned_to = START_POSITION;
-        self.late.clear();
-    }
-
-    /// Follows a correction of dates, and starts over at the oldest entry.
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
-        let retained = core::mem::take(&mut self.retained).into_values();
-        let retained = retained.map(|mut record| {
-            record.entry.ts = correction.apply(record.ts);
-            (record.order(), record)
-        });
-        self.retained = retained.collect();
-        for (mark, _) in self.losses.values_mut() {
-            mark.ts = correction.apply(mark.ts);
-        }
         self.scanned_to = START_POSITION;
         self.late.clear();
     }

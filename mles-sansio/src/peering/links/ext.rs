@@ -1,6 +1,7 @@
 //! What the extensions add to links.
 
 pub(super) mod catch_up;
+pub(crate) mod counter;
 pub(crate) mod history;
 pub(super) mod incoming;
 mod losses;

@@ -38,7 +38,12 @@ impl Links {
             entry,
             sent: label.sent,
             stamp: 0,
+            other_date: label.date,
         };
+        let is_ahead = label.ts > link.latest_position(cx);
+        if !is_ahead {
+            cx.raise_counter(label.ts); // V8.1
+        }
         if link.is_receiving_copies() {
             let result = self.handle_copy(cx, conn, &name, record); // V9.5
             return result.map(|()| None).map_err(CloseReason::Violation);
@@ -46,7 +51,8 @@ impl Links {
         let elapsed = cx.now.mono.micros_since(link.opened_at);
         let peer_now = link.peer_clock.saturating_add(elapsed);
         // F1.6: a shared database passes on what any server gave it.
-        if label.ts > peer_now.saturating_add(2 * AHEAD_MAX) && !link.node_id.is_backbone() {
+        let compares_clocks = link.counter.is_none() && !link.node_id.is_backbone();
+        if compares_clocks && label.ts > peer_now.saturating_add(2 * AHEAD_MAX) {
             return Err(CloseReason::Violation(Violation::LinkTime)); // F1.6
         }
         let was_clock_set = link.was_clock_set(cx.now);
@@ -59,7 +65,7 @@ impl Links {
         };
         let recovering = sync.is_recovering();
         cx.out.stats.link_messages += 1;
-        if label.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
+        if is_ahead {
             // O1.7: this node's clock is the wrong one. The message comes again on the next link.
             if was_clock_set {
                 return Err(CloseReason::Restarting);
@@ -147,6 +153,13 @@ fn accept_from_link(cx: &mut Context, group: GroupId, mut record: Record) -> Opt
             channel.skip_deleted(own, &mut record.entry, origins);
             return None;
         }
-        channel.accept_numbered(cx.now, own, record, origins, &mut cx.stamps, &cx.config)
+        channel.accept_numbered(
+            (cx.clock.counter(), cx.now.unix),
+            own,
+            record,
+            origins,
+            &mut cx.stamps,
+            &cx.config,
+        )
     })?
 }

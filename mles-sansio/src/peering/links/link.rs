@@ -30,10 +30,11 @@ pub(crate) struct Link {
     pub(crate) sent: u64,
     /// The largest payload that the other end accepts, in bytes.
     pub(crate) max_payload: u64,
-    /// The other end's wall clock when the link opened, in microseconds since 1970.
+    /// The other end's wall clock at `clocks_read_at`, in microseconds since 1970.
     pub(crate) peer_clock: u64,
-    /// This node's wall clock at that time.
+    /// This node's wall clock when the link opened.
     pub(crate) own_clock: u64,
+    pub(crate) clocks_read_at: Instant,
     /// The nodes above the other end, root first. Only for the upstream.
     pub(crate) path: Vec<NodeId>,
     pub(crate) opened_at: Instant,
@@ -62,6 +63,8 @@ pub(crate) struct Link {
     pub(crate) retained_bytes: u64,
 
     // Extensions
+    /// Present if both ends share their counter, and do not compare their clocks (V8.5).
+    pub(crate) counter: Option<super::ext::counter::SharedCounter>,
     /// Present if the link carries deletions and losses (V5.1).
     pub(crate) deletions: Option<DeletionSync>,
     /// Present if the link carries the names of channels (Z5.1).
@@ -103,12 +106,14 @@ pub(crate) enum Control {
     ConfirmTurn,
     /// Refuses a join (C1.8).
     Refuse(Name),
+    /// The counter and the clock (V8.5).
+    Counter,
 }
 
 impl Control {
     fn cost(&self) -> u64 {
         match self {
-            Self::Path | Self::Turn | Self::ConfirmTurn => CONTROL_COST,
+            Self::Path | Self::Turn | Self::ConfirmTurn | Self::Counter => CONTROL_COST,
             Self::Refuse(name) => CONTROL_COST + name.len() as u64,
         }
     }
@@ -143,11 +148,11 @@ impl Link {
         self.control_bytes >= CONTROL_MAX
     }
 
-    /// Whether this node's wall clock was set since the link opened (O1.7).
+    /// Whether this node's wall clock was set since a link opened that compares clocks (O1.7).
     pub(crate) fn was_clock_set(&self, now: Now) -> bool {
         let elapsed = now.mono.micros_since(self.opened_at);
         let expected = self.own_clock.saturating_add(elapsed);
-        expected.abs_diff(now.unix) > CLOCK_SKEW_MAX
+        self.counter.is_none() && expected.abs_diff(now.unix) > CLOCK_SKEW_MAX
     }
 
     /// Queues a channel that may have something to send.

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 
 use super::Links;
 use super::channel_sync::SyncState;
+use super::ext::counter::counter_frame;
 use super::link::{Control, JoinScan, Link};
 use super::recheck::Recheck;
-use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Output, Record};
-use crate::channel::{Channel, DateCorrection, Mark, Noticed};
+use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Record};
+use crate::channel::{Channel, Mark, Noticed};
 use crate::context::{Context, Deadline};
 use crate::wire::link_frame::{Label, LinkFrame};
 
@@ -55,6 +55,7 @@ impl Links {
                     link.write_all_parts(cx, &mut batch);
                     path_frame(true)
                 }
+                Control::Counter => counter_frame(cx, link),
                 Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
             };
             batch.put(frame.compose());
@@ -176,9 +177,6 @@ impl Links {
             return;
         }
         if rest == Rest::AheadOfClock {
-            if cx.wall_clock.trusted_in(cx.now) == 0 {
-                return self.correct_waiting_messages(cx, group);
-            }
             let later = cx.now.mono + cx.config.peering.backoff_max;
             self.rechecks.add(later, Recheck::Channel(group));
         }
@@ -213,30 +211,6 @@ impl Links {
             batch.put(LinkFrame::Done { uid, channel }.compose());
         }
     }
-
-    /// The clock is trusted, so the dates that are ahead of it are wrong.
-    fn correct_waiting_messages(&mut self, cx: &mut Context, group: GroupId) {
-        let channel = cx.channels.get(group).expect(EXISTS);
-        let mut correction = channel.date_correction(cx.now);
-        cx.refine_correction(&mut correction); // V8.3
-        self.correct_dates(cx, group, &correction); // S2.5
-        cx.trust_clock(); // V8.4
-        if cx.config.store_history || cx.out.has_restored || cx.config.archive.is_some() {
-            cx.out.emit(Output::CorrectDates(correction));
-        }
-    }
-
-    /// Corrects the dates of messages that wait because they are ahead of the clock, and sends them
-    /// (S2.5).
-    pub(crate) fn correct_dates(
-        &mut self,
-        cx: &mut Context,
-        group: GroupId,
-        correction: &DateCorrection,
-    ) {
-        cx.channels.correct_dates(group, correction);
-        self.queue_on_links(cx, group, None, |sync| sync.correct_dates(correction));
-    }
 }
 
 /// Whether a channel's messages may follow the frames that are already in the batch.
@@ -252,7 +226,7 @@ pub(crate) enum Messages {
 enum Rest {
     Nothing,
     NextBatch,
-    /// The wall clock was set back, and the other end would reject the next message (F1.6).
+    /// The next message is so far ahead of the clock that the other end would reject it (F1.6).
     AheadOfClock,
 }
 
@@ -261,6 +235,7 @@ impl Link {
     /// most half of `BATCH_FRAMES`, so that other channels get their share.
     #[inline]
     fn write_messages(&mut self, cx: &mut Context, group: GroupId, batch: &mut Batch) -> Rest {
+        let latest = self.latest_position(cx);
         let sync = self.channels.get_mut(&group).expect(EXISTS);
         let channel = cx.channels.get(group).expect(EXISTS);
         let reports_losses = self.deletions.is_some();
@@ -279,7 +254,7 @@ impl Link {
                 rest = Rest::NextBatch;
                 break;
             }
-            if entry.ts > cx.now.unix.saturating_add(AHEAD_MAX) {
+            if entry.ts > latest {
                 rest = Rest::AheadOfClock; // F1.6: later entries are even further ahead.
                 break;
             }
@@ -317,13 +292,20 @@ impl Batch {
         self.frames.push(frame);
     }
 
-    pub(super) fn put_message(&mut self, channel: Name, Record { entry, sent, .. }: Record) {
+    pub(super) fn put_message(&mut self, channel: Name, record: Record) {
+        let Record {
+            entry,
+            sent,
+            other_date,
+            ..
+        } = record;
         let label = Label {
             uid: entry.uid,
             channel,
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
+            date: other_date,
             sent,
         };
         self.put(label.compose());

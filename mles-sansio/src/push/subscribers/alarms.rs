@@ -122,7 +122,7 @@ impl Subscribers {
             }
             let device = &self.devices[&id];
             // V4.5
-            if alarm.ts >= self.hidden_before(cx, device) {
+            if self.floor(cx, device).admits_at(alarm.ts, alarm.date) {
                 self.emit(Output::Notify(Notification {
                     subscription: device.stored.subscription.clone(),
                     latest: alarm.preview,

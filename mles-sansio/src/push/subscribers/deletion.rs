@@ -100,11 +100,7 @@ fn counted(mut records: Vec<&Record>) -> Vec<Shown> {
     records.sort_unstable_by_key(|record| record.order());
     let mut ended = BTreeSet::new();
     let mut counted = Vec::new();
-    for message in records
-        .into_iter()
-        .rev()
-        .map(|record| Message::read(record))
-    {
+    for message in records.into_iter().rev().map(Message::read) {
         let preview = &message.shown.preview;
         let alert = (preview.uid.clone(), preview.replaces.unwrap_or(preview.id));
         if message.manner == Manner::Ordinary && !ended.contains(&alert) {

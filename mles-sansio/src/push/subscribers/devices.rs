@@ -28,7 +28,7 @@ impl Subscribers {
         let audience = self.audiences.entry(id.1).or_insert_with(|| {
             cx.channels.update(id.1, |it| it.has_subscriptions = true);
             self.changed_channels.push(id.1);
-            Audience::new(cx.now.unix)
+            Audience::new(cx.clock.counter())
         });
         let endpoints = audience.people.entry(person(&it.uid).into()).or_default();
         endpoints.insert(id.0.clone());

@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::introspection::KeyWatch;
 use crate::Arc;
-use crate::access::{Denial, Grant, Refusal, Rights, Rules};
+use crate::access::{Denial, Floor, Grant, Refusal, Rights, Rules};
 use crate::api::limits::BATCH;
 use crate::api::{CloseReason, ConnId, Instant, Key, Name};
 use crate::context::{Context, Deadline, Work};
@@ -192,7 +192,7 @@ impl Sessions {
             ),
             None => (cx.config.key.clone(), Rights::ReadWrite, None, is_member),
         };
-        let from = permit.as_ref().map_or(0, |it| it.grant.from);
+        let floor = floor_of(permit.as_deref());
         let limit = limit_of(permit.as_deref());
         let decided = rules.decide(key.as_ref(), &uid, channel, cx.now.unix);
         let denial = match limited(decided, limit) {
@@ -204,7 +204,7 @@ impl Sessions {
                 return self.close(cx, conn, CloseReason::Restarting);
             }
             // V4.5
-            Ok(grant) if is_member && from != grant.from => {
+            Ok(grant) if is_member && floor != grant.floor() => {
                 return self.close(cx, conn, CloseReason::Restarting);
             }
             Ok(grant) => {
@@ -274,6 +274,7 @@ impl Permit {
             end: None,
             may_moderate: false,
             from: 0,
+            from_date: 0,
             terms: Terms::default(),
         };
         Box::new(Self {
@@ -329,9 +330,13 @@ impl Joiner {
         Some((permit.key.as_ref(), permit.terms()))
     }
 
-    pub(crate) fn hidden_before(&self) -> u64 {
-        self.permit.as_ref().map_or(0, |it| it.grant.from)
+    pub(crate) fn floor(&self) -> Floor {
+        floor_of(self.permit.as_deref())
     }
+}
+
+fn floor_of(permit: Option<&Permit>) -> Floor {
+    permit.map_or(Floor::default(), |permit| permit.grant.floor())
 }
 
 impl Session {
@@ -341,8 +346,12 @@ impl Session {
     }
 
     /// It may not read older messages (V4.5).
+    pub(crate) fn floor(&self) -> Floor {
+        floor_of(self.permit.as_deref())
+    }
+
     pub(crate) fn hidden_before(&self) -> u64 {
-        self.permit.as_ref().map_or(0, |it| it.grant.from)
+        self.floor().position
     }
 
     pub(super) fn may_moderate(&self) -> bool {

@@ -113,7 +113,7 @@ impl Sessions {
             feed,
             outlook: Some(outlook),
             has_gap: false,
-            has_new_gap: outlook.skips_doubted_dates,
+            has_new_gap: outlook.has_void_start,
             has_hole: false,
             told_of: None,
             last_receipt: None,
@@ -223,7 +223,7 @@ impl Sessions {
         if let Some(mut outlook) = catch_up.outlook.take() {
             let (plan, ended) = (&catch_up.plan, &self.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
-            let may_lack = fetched.has_hole || outlook.skips_doubted_dates;
+            let may_lack = fetched.has_hole || outlook.has_void_start;
             outlook.has_gap = may_lack && plan.has_answer(); // V4.3
             catch_up.has_gap = outlook.has_gap;
             catch_up.has_new_gap &= !outlook.has_gap;

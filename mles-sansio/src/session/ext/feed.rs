@@ -214,7 +214,7 @@ impl Sessions {
             has_waited: waits,
             scope: joiner.scope(),
             list: joiner.channel.clone(),
-            opened: cx.now.unix,
+            opened: cx.clock.counter(),
             awaited,
         };
         let mut session = Session::new(cx, group, &mut joiner);
@@ -304,19 +304,19 @@ impl Sessions {
     }
 }
 
-/// Broadcasts a frame to the feeds of a channel that may read a message of the time `ts`. `compose`
+/// Broadcasts a frame to the feeds of a channel that may read a message with this position and date. `compose`
 /// gets the channel's name, and is called once at most.
 pub(crate) fn send_to_feeds(
     cx: &mut Context,
     group: GroupId,
-    ts: u64,
+    time: (u64, u64),
     compose: impl Fn(&Stamps, &str) -> Frame,
 ) {
     let Some(channel) = cx.channels.get(group) else {
         return;
     };
     let mut frame = None;
-    for group in channel.feeds(ts) {
+    for group in channel.feeds(time) {
         let frame = frame.get_or_insert_with(|| compose(&cx.stamps, &channel.name));
         let (except, frames) = (None, frame.clone().into());
         cx.out.emit(Output::Broadcast {

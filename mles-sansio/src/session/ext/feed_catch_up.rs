@@ -67,7 +67,8 @@ impl FeedProgress {
         fetch.feed = Some(Box::new(FeedFetch {
             scope: feed.scope.clone(),
             retentions: cx.config.retentions().cloned().unwrap_or_default(),
-            now: cx.now.unix,
+            clock: cx.clock.clone(),
+            now: cx.now,
             head: cx.stamps.head(),
             start: self.archive_start.clone(),
             after: self.after.clone(),
@@ -143,11 +144,10 @@ impl FeedProgress {
             frames.extend(mark.take_if(|_| Some(stamp) > self.end));
             let is_deleted = cx.deletions.find(&key.channel, record.id()).is_some(); // V3.1
             // An archive without stamps has made its own selection below the start.
-            let is_new = self
-                .remaining
-                .takes(&key.channel, record.id(), record.ts, stamp)
-                || stamp < self.start.from;
-            if is_new && !is_deleted && !message.is_repeat {
+            let is_new = self.remaining.takes(&key.channel, record)
+                || stamp < self.start.from && record.date() >= self.start.earliest_date;
+            let is_hidden = !feed.scope.admits(&key.channel, record); // V4.5
+            if is_new && !is_deleted && !is_hidden && !message.is_repeat {
                 if self.is_out_of_order(&key) {
                     frames.push(Frame::text(GAP_NOTICE));
                 }

@@ -4,22 +4,30 @@ use alloc::vec::Vec;
 
 use super::feed::Feed;
 use super::feed_replay::Source;
-use crate::api::Record;
+use crate::api::{EntryId, Record};
 use crate::context::Context;
+use crate::context::clock::EARLIEST;
 use crate::feed::{Cursor, Start};
-use crate::history::calendar::EARLIEST;
 use crate::history::stamps::SKEW_MAX;
 
-/// Where a feed resumes, and whether that place is so uncertain that the feed needs a notice. A cursor from a wrong
-/// clock or from another product has no place (V8.5).
+/// Where a feed resumes, and whether that place is so uncertain that the feed needs a notice. A cursor above the
+/// counter or from another product has no place (V8.4).
 pub(super) fn locate(
     cx: &Context,
     cursor: Cursor,
     sources: &[Source<'_>],
 ) -> (Option<Start>, bool) {
     let (stamps, from) = (&cx.stamps, cursor.ts());
-    let is_plausible = !cx.is_in_future(from) && (cursor.run().is_none() || from >= EARLIEST);
-    let by_date = (is_plausible || cursor.is_time()).then(|| Start::at_date_of(cursor));
+    let is_plausible = !cx.is_void(from) && (cursor.run().is_none() || from >= EARLIEST);
+    let by_date = (is_plausible || cursor.is_time()).then(|| Start {
+        // A later time comes from a clock that was ahead, and only names a position.
+        earliest_date: if cursor.is_time() && from <= cx.now.unix {
+            from
+        } else {
+            0
+        },
+        ..Start::at_date_of(cursor)
+    });
     if let Some(run) = stamps.run_of(cursor) {
         return (
             Some(Start::after_stamp(from.min(run.last))),
@@ -33,8 +41,8 @@ pub(super) fn locate(
     let found = find(cursor, sources);
     if !stamps.are_stored() || cursor.is_time() {
         // Without a store, an earlier run has taken its messages with it. Peers supply them in another order.
-        let is_gone = found.is_none() && from < cx.wall_clock.started && !cx.config.store_history;
-        let is_of_run = from >= cx.wall_clock.started + cx.archive.peer_lead;
+        let is_gone = found.is_none() && from < cx.clock.started && !cx.config.store_history;
+        let is_of_run = from >= cx.clock.started + cx.archive.peer_lead;
         let exact =
             found.filter(|start| is_of_run || start.from == from && cx.config.store_history);
         return (exact.or(by_date), is_gone || !is_plausible);
@@ -68,8 +76,8 @@ fn locate_late(
         (cursor == Cursor::of_late(name, id, date, stamp)).then(|| {
             let start = Start {
                 from: stamp,
-                is_date: false,
                 known: Vec::from([Cursor::of(name, id, stamp)]),
+                ..Start::default()
             };
             (Some(start), cx.stamps.run_at(stamp).is_none())
         })
@@ -118,8 +126,8 @@ fn find(cursor: Cursor, sources: &[Source<'_>]) -> Option<Start> {
         if cursor.is_of(channel, record.id(), record.ts) {
             return Some(Start {
                 from: record.stamp,
-                is_date: false,
                 known,
+                ..Start::default()
             });
         }
     }
@@ -195,6 +203,7 @@ pub(super) fn confirmed(cx: &Context, newest: Option<(u64, Cursor)>, passed: u64
         }
         (Some((stamp, cursor)), None) if stamp >= stamps.doubted => cursor,
         (_, Some(local)) => local,
-        (_, None) => Cursor::at_time(cx.now.unix),
+        // A cursor that is only a time would select by date.
+        (_, None) => Cursor::of("", EntryId::new(cx.node_id, 0), cx.clock.counter()),
     }
 }

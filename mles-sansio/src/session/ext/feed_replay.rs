@@ -36,11 +36,8 @@ impl Feed {
     pub(super) fn sources<'a>(&self, cx: &'a Context) -> Vec<Source<'a>> {
         let matching = cx.channels.matching(&self.scope).into_iter();
         let sources = matching.filter_map(|(group, from)| {
-            let expired_before = cx.retention(group).map(|it| it.expired_before(cx.now.unix));
-            Some((
-                cx.channels.get(group)?,
-                from.max(expired_before.unwrap_or(0)),
-            ))
+            let expired_before = cx.expired_before(cx.retention(group));
+            Some((cx.channels.get(group)?, from.position.max(expired_before)))
         });
         sources.collect()
     }
@@ -68,12 +65,14 @@ impl Feed {
         let started = if cx.stamps.are_stored() {
             0
         } else {
-            cx.wall_clock.started
+            cx.clock.started
         };
         let rank = |message: &Candidate<'_>| (message.record.ts.min(started), message.record.stamp);
         for (channel, from) in &sources {
             let visible = channel.history.newest_messages();
             let visible = visible.take_while(|it| it.ts >= *from); // V4.5
+            let floor = self.scope.floor(&channel.name).unwrap_or_default();
+            let visible = visible.filter(|record| floor.admits(record));
             for (count, record) in (0..).zip(visible) {
                 let is_repeat = channel.history.is_repeat(record); // V7.6
                 let channel = &*channel.name;
@@ -90,16 +89,13 @@ impl Feed {
             }
         }
         selected.reverse();
-        selected.retain(|it| {
-            remaining.takes(it.channel, it.record.id(), it.record.ts, it.record.stamp)
-        });
+        selected.retain(|it| remaining.takes(it.channel, it.record));
         let passed = start
             .as_ref()
             .filter(|start| !start.is_date)
             .map_or(0, Start::passed);
         let is_cut = keep_newest(&mut selected, cx.config.history_channel_bytes);
         let mut has_gap = self.names != NamesState::Complete; // Z5.6
-        let is_in_doubt = last > 0 && self.skips_doubted_dates(cx); // Z3.2
         if let Some((cursor, start)) = cursor.zip(start).filter(|_| last > 0) {
             // A feed that starts at a time has passed nothing yet.
             let changed = self.latest_change(cx, &start);
@@ -113,7 +109,7 @@ impl Feed {
                 return Replay {
                     frames: Vec::new(),
                     work,
-                    catch_up: Some(FeedProgress::new(cx, cursor, start, has_gap || is_in_doubt)),
+                    catch_up: Some(FeedProgress::new(cx, cursor, start, has_gap)),
                 };
             }
             has_gap |= has_lost;
@@ -134,19 +130,12 @@ impl Feed {
         let messages = selected
             .iter()
             .map(|it| feed::entry(&cx.stamps, it.channel, it.record));
-        let frames = [feed::confirmation(cursor, has_gap || is_in_doubt)].into_iter();
+        let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         Replay {
             frames: frames.chain(messages).collect(),
             work,
             catch_up: None,
         }
-    }
-
-    /// Whether a doubt hides messages that the feed may read once the clock is set forward (V8.3).
-    /// Its cursor may have passed them by then.
-    fn skips_doubted_dates(&self, cx: &Context) -> bool {
-        let mut patterns = self.scope.patterns();
-        patterns.any(|(_, from)| cx.is_raised_for_now(*from))
     }
 
     /// Whether a channel has lost its latest message, which is all that matters to a feed without a cursor.
@@ -161,7 +150,7 @@ impl Feed {
         let was_forgotten = forgotten.recent.iter().any(|channel| {
             let (name, lost) = (&channel.name, &channel.lost);
             let keep = cx.config.retentions().and_then(|rules| rules.kept(name));
-            let is_kept = keep.is_some_and(|keep| lost.ts >= keep.expired_before(cx.now.unix));
+            let is_kept = keep.is_some() && lost.ts >= cx.expired_before(keep);
             self.may_read(name, lost.ts)
                 && (is_kept || !lost.has_expired)
                 && cx.channels.by_name(name).is_none_or(is_empty)

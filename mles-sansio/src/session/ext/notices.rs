@@ -7,7 +7,6 @@ use super::feed::send_to_feeds;
 use super::feed_catch_up::FeedProgress;
 use super::live_stubs::Item;
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
-use crate::channel::DateCorrection;
 use crate::context::Context;
 use crate::history::IdRange;
 use crate::session::{DeliveryState, Session, Sessions};
@@ -41,7 +40,7 @@ impl Sessions {
             self.note_gap_in_catch_up(conn, ts);
         }
         self.note_overtaken(group, ts);
-        send_to_feeds(cx, group, ts, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
+        send_to_feeds(cx, group, (ts, ts), |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && concerns_from(session)? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
@@ -69,32 +68,6 @@ impl Sessions {
         }
     }
 
-    /// Moves the starts of sessions that have joined while the clock was wrong to the time before the error.
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection, now: u64) {
-        let correct = |date: &mut u64, earliest: u64| {
-            if *date > correction.latest_right {
-                *date = correction.floor.max(earliest)
-            }
-        };
-        for conn in self.conns.values_mut() {
-            let crate::session::Conn::Joined(session) = conn else {
-                continue;
-            };
-            let hidden_before = session.hidden_before();
-            if let Some(from) = session
-                .numbering
-                .as_mut()
-                .and_then(|numbering| numbering.notices_from.as_mut())
-            {
-                correct(from, hidden_before);
-            }
-            if let DeliveryState::CatchingUp(catch_up) = &mut session.delivery {
-                correct(&mut catch_up.plan.floor, hidden_before);
-                catch_up.note_new_dates(now);
-            }
-        }
-    }
-
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
         let channel = cx.channels.get(group).map_or("", |it| &it.name);
         let state = replay::state(cx.deletions.digest_of(channel));
@@ -117,7 +90,7 @@ impl Sessions {
         let enveloped = envelope::entry(record);
         let mut in_line = Vec::new();
         self.send_to_members(cx, group, |conn, session| {
-            let may_read = session.rights().may_read() && session.hidden_before() <= record.ts; // V4.5
+            let may_read = session.rights().may_read() && session.floor().admits(record); // V4.5
             let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
             let receives = may_read && is_recipient;
             if receives && session.gets_live_stubs() {

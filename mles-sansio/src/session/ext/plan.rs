@@ -35,6 +35,9 @@ pub(crate) struct Plan {
     request: Option<Box<Request>>,
     /// The replay has no older entry, except for receipts.
     pub(super) floor: u64,
+    /// The same for the dates that the client has chosen.
+    earliest_date: u64,
+    key_floor: crate::access::Floor,
     pub(super) expired_before: u64,
     /// The channel's retention, if it is kept.
     pub(super) keep: Option<Retention>,
@@ -47,12 +50,9 @@ pub(crate) struct Plan {
 pub(crate) struct Outlook {
     /// The field `start` of the answer.
     pub(crate) start: u64,
-    /// The earliest date of a message that is sent after the join.
-    next_date: u64,
     pub(super) has_gap: bool,
-    /// Whether a doubt hides messages that the client may read once the clock is set forward. Its
-    /// position may have passed them by then (V8.3).
-    pub(super) skips_doubted_dates: bool,
+    /// Whether the client's start is void, and no id shows its place instead (V8.4).
+    pub(super) has_void_start: bool,
     pub(super) needs_archive: bool,
     /// The first id of `since`, if the window has never seen it.
     pub(super) unknown_id: Option<EntryId>,
@@ -99,6 +99,7 @@ impl Plan {
             }
         }
         let start = request.as_ref().and_then(|it| it.start);
+        let date = request.as_ref().and_then(|it| it.date).unwrap_or(0);
         let keep = cx.retention(session.group);
         let channel = cx.channels.get(session.group).map(|it| it.name.clone());
         let plan = Self {
@@ -110,8 +111,10 @@ impl Plan {
             has_answer,
             reports,
             request,
-            floor: session.hidden_before().max(start.unwrap_or(0)), // V1.2, V4.5
-            expired_before: keep.map_or(0, |keep| keep.expired_before(cx.now.unix)),
+            floor: session.hidden_before().max(start.unwrap_or(0)).max(date), // V1.2, V4.5
+            earliest_date: date,
+            key_floor: session.floor(),
+            expired_before: cx.expired_before(keep),
             keep,
             owners: String::new(),
         };
@@ -173,7 +176,10 @@ impl Plan {
             return Form::Receipt(number); // E3.4
         }
         // V1.1, V4.2, V4.5
-        if record.ts < self.floor || record.ts < self.expired_before {
+        if record.ts < self.floor.max(self.expired_before)
+            || record.date() < self.earliest_date
+            || !self.key_floor.admits(record)
+        {
             return Form::Omitted;
         }
         // W1.4
@@ -223,20 +229,25 @@ impl Plan {
         }
     }
 
-    /// A resuming client can have its `start` from a clock that was ahead. Its ids still say where it is (V8.5).
-    fn repair_start(&mut self, cx: &Context, channel: &Channel, session: &Session) {
+    /// A resuming client can have its `start` from a counter that this node has never reached. Its ids
+    /// then say where it is. Returns whether it has none (V8.4).
+    fn repair_start(&mut self, cx: &Context, channel: &Channel, session: &Session) -> bool {
         const DAY: u64 = 24 * 60 * 60 * 1_000_000;
-        if let Some(since) = self
-            .since
-            .as_ref()
-            .filter(|_| self.start().is_some_and(|start| cx.is_in_future(start)))
-        {
-            let left_at = since.first().map_or(cx.now.unix, |_| {
-                self.compare(cx, channel, session).left_at()
-            });
-            // Peers deliver their messages late, because a wrong clock cuts their links.
-            self.floor = session.hidden_before().max(left_at.saturating_sub(DAY));
-        }
+        let is_void = self
+            .start()
+            .is_some_and(|start| cx.is_void(start) && start > channel.last_ts + 1);
+        let Some(since) = self.since.as_ref().filter(|_| is_void) else {
+            return false;
+        };
+        let has_id = since.first().is_some();
+
+        let left_at = match has_id {
+            true => self.compare(cx, channel, session).left_at(),
+            false => cx.clock.counter(),
+        };
+        // Peers can deliver their messages late.
+        self.floor = session.hidden_before().max(left_at.saturating_sub(DAY));
+        !has_id
     }
 
     /// Applies `last` to the window, and compares the result with what the client has.
@@ -247,11 +258,11 @@ impl Plan {
         conn: ConnId,
         session: &Session,
     ) -> Outlook {
-        self.repair_start(cx, channel, session);
+        let is_unplaced = self.repair_start(cx, channel, session);
         let mut window = self.compare(cx, channel, session);
         let times = window.message_times();
         let after_all = match channel.last_ts {
-            0 => cx.now.unix,
+            0 => cx.clock.counter(),
             last => last + 1,
         };
         let nth_newest = self.last().and_then(|last| {
@@ -294,13 +305,12 @@ impl Plan {
         let is_overtaken = overtaken.is_some_and(|it| it.latest > it.passed); // V6.6
         let waiter = (!needs_archive).then_some(conn);
         let wants_any = may_read && self.last() != Some(0);
-        let skips_doubted_dates = wants_any && cx.is_raised_for_now(session.hidden_before()); // V4.5
+        let has_void_start = wants_any && is_unplaced;
         let outlook = Outlook {
             start,
-            next_date: after_all.max(cx.now.unix),
             overtaken,
-            has_gap: skips_doubted_dates || wants_any && (window.has_gap(waiter) || is_overtaken),
-            skips_doubted_dates,
+            has_gap: has_void_start || wants_any && (window.has_gap(waiter) || is_overtaken),
+            has_void_start,
             needs_archive: may_read && needs_archive,
             unknown_id: window.unknown_id(),
             wants_from: if is_resuming {
@@ -327,11 +337,6 @@ impl Plan {
         }
         let (rights, may_moderate) = (session.rights(), session.may_moderate());
         let access = self.has_answer.then(|| session.access_field());
-        // A client keeps its start, but a *from* time that a doubt has raised can fall again (V8.3).
-        let start = match outlook.start == session.hidden_before() {
-            true => outlook.start.min(outlook.next_date),
-            false => outlook.start,
-        };
         let (Some(numbering), Some(channel)) =
             (&mut session.numbering, cx.channels.get(session.group))
         else {
@@ -339,7 +344,7 @@ impl Plan {
         };
         if self.has_answer {
             let accepted = numbering.base(&cx.seed, channel, ended);
-            let fields = |_| replay::answer_fields(start, self.keep, may_moderate);
+            let fields = |_| replay::answer_fields(outlook.start, self.keep, may_moderate);
             let more = self.request.as_ref().map(fields).unwrap_or_default(); // V1.4
             let more = more + &self.owners + self.reports.map_or("", |_| r#","stored":true"#);
             let more = more + &access.unwrap_or_default();

@@ -51,11 +51,11 @@ pub(crate) fn replay_start(
         let date = match deletion.range.high == id.number {
             true => deletion.newest,
             false if id.server == EntryId::new(cx.node_id, 0).server => {
-                deletion.newest.min(cx.wall_clock.earliest)
+                deletion.newest.min(cx.clock.started)
             }
             false => return None,
         };
-        (!cx.is_in_future(date)).then_some((date, NodeId(0), 0))
+        (!cx.is_void(date)).then_some((date, NodeId(0), 0))
     });
     covered
         .map(|it| it.order())

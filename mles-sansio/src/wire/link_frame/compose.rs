@@ -21,7 +21,7 @@ impl LinkFrame {
                 let (ts, max, offers) = (it.ts, it.max, it.offers);
                 let probe = if it.probe { r#","probe":true"# } else { "" };
                 format!(
-                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{probe}{offers}}}"#
+                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{offers}{probe}}}"#
                 )
             }
             Self::Path { uid, path, turn } => {
@@ -49,6 +49,9 @@ impl LinkFrame {
                 let channel = quoted(channel);
                 format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
             }
+            Self::Counter { uid, counter, ts } => {
+                format!(r#"{{"uid":"{uid}","peer":true,"counter":{counter},"ts":{ts}}}"#)
+            }
             Self::Message(label) => return label.compose(),
         })
     }
@@ -63,8 +66,11 @@ impl Label {
         let sent = self
             .sent
             .map_or(String::new(), |sent| format!(r#","sent":"{sent}""#));
+        let date = self
+            .date
+            .map_or(String::new(), |date| format!(r#","date":{date}"#));
         Frame::text(format!(
-            r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{sent}}}"#
+            r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{sent}{date}}}"#
         ))
     }
 }
@@ -83,6 +89,9 @@ impl fmt::Display for Offers {
         }
         if self.repair {
             f.write_str(r#","repair":1"#)?;
+        }
+        if let Some(counter) = self.counter {
+            write!(f, r#","counter":{counter}"#)?;
         }
         Ok(())
     }

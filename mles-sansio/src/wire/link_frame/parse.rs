@@ -36,18 +36,27 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
         let (uid, channel) = (name(take("uid")?)?, name(take("channel")?)?);
         // Both names come from one client header, which limits their length (H2.1, F1.2).
         let is_valid = take("peer").is_none() && uid.len() + channel.len() <= HEADER_MAX;
+        let ts = take("ts")?.into_number().filter(|ts| *ts > 0)?;
+        let date = take("date")
+            .and_then(Value::into_number)
+            .filter(|date| *date < ts);
         return is_valid.then_some(LinkFrame::Message(Label {
             uid,
             channel,
             origin: node(origin)?,
             seq: take("seq")?.into_number().filter(|seq| *seq > 0)?,
-            ts: take("ts")?.into_number().filter(|ts| *ts > 0)?,
+            ts,
+            date: date.and_then(core::num::NonZeroU64::new),
             sent: parse_sent(take("sent")),
         }));
     }
     let (uid, peer) = (node(take("uid")?)?, boolean(take("peer")?)?);
     let Some(channel) = take("channel") else {
-        let (path, turn) = (path(take("path")?)?, flag(take("turn"))?);
+        let Some(nodes) = take("path") else {
+            let (counter, ts) = (take("counter")?.into_number()?, take("ts")?.into_number()?);
+            return peer.then_some(LinkFrame::Counter { uid, counter, ts });
+        };
+        let (path, turn) = (path(nodes)?, flag(take("turn"))?);
         return peer.then_some(LinkFrame::Path { uid, path, turn });
     };
     let channel = name(channel).filter(|channel| channel.len() <= HEADER_MAX)?;
@@ -84,14 +93,15 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
             prefixes: take("prefixes").and_then(boolean) == Some(true),
             repair: take("repair").and_then(Value::into_number) >= Some(1),
             replica: take("replica").and_then(boolean),
+            counter: take("counter").and_then(Value::into_number),
         },
     }))
 }
 
 /// Other fields are ignored (F1.1).
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 21] = [
     "uid", "channel", "node", "seq", "ts", "sent", "peer", "auth", "path", "max", "have", "done",
-    "probe", "turn", "start", "history", "prefixes", "repair", "replica",
+    "probe", "turn", "start", "history", "prefixes", "repair", "replica", "counter", "date",
 ];
 
 fn name(value: Value<'_>) -> Option<Name> {

@@ -41,6 +41,7 @@ fn frames() -> Vec<(LinkFrame, &'static str)> {
         seq: 1,
         ts: 2,
         sent: None,
+        date: None,
     };
     let (uid, join) = (N, |have| LinkFrame::Join {
         uid: N,

@@ -54,6 +54,8 @@ impl Session {
                 let cursor = if names.is_empty() { 0 } else { cursor + 1 };
                 self.answers.push_back(Answer::Channels { names, cursor });
             }
+            // All clocks of this network are right.
+            Request::ShareCounter(_) => {}
             Request::IgnoreChannels => self.hears_names = false,
             Request::ReadDeletions => {
                 self.hears_deletions = true;
@@ -96,6 +98,7 @@ impl Session {
                 entry,
                 announces,
                 sent,
+                date,
             } => {
                 let add = if is_older {
                     Engine::add_untracked
@@ -109,6 +112,7 @@ impl Session {
                         count,
                         entry,
                         sent,
+                        date,
                     };
                     return [published].into_iter().chain(active).collect();
                 }

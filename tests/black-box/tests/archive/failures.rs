@@ -240,14 +240,14 @@ fn earlier_files_migrate(binary: &Binary) {
 
         let version = || fs::read(&site.file).unwrap()[63];
         site.start("").stop().assert_code(0);
-        assert_eq!(version(), 1);
+        assert_eq!(version(), 3);
         let server = site.start("--keep forever --limit 1");
         let found = pages(&server, ADMIN, &channel.replace(' ', "%20"), "");
         for name in ["id", "uid", "payload", "base64"] {
             assert_eq!(column(&found, name), column(&messages, name));
         }
         server.stop().assert_code(0);
-        assert_eq!((version(), run(&[])), (2, listed));
+        assert_eq!(run(&[]), listed);
     }
 }
 

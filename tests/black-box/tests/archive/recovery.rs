@@ -210,15 +210,4 @@ fn opens_a_file_with_senders_and_a_trusted_time(binary: &Binary) {
     let server = site.start("--keep forever --limit 1");
     assert_eq!(join_as_shop(&server).1, 2);
     assert_eq!(payloads(&server), ["order 1", "order 2", "later"]);
-    server.stop().assert_code(0);
-
-    // The trusted time shows only if it is ahead of the clock.
-    fs::write(&site.file, sample).unwrap();
-    let database = rusqlite::Connection::open(&site.file).unwrap();
-    database
-        .execute_batch("UPDATE clock SET date = date * 4")
-        .unwrap();
-    drop(database);
-    site.start(OPTIONS)
-        .wait_for_warning(&["behind the stored dates"]);
 }

@@ -81,6 +81,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("G2.8", INSIDE_A_BACKBONE),
     ("G2.9", INSIDE_A_BACKBONE),
     ("G2.10", INSIDE_A_BACKBONE),
+    ("G2.11", INSIDE_A_BACKBONE),
     (
         "L1.4",
         "what is activity decides when a history expires, which takes 30 days and is not configured",
@@ -160,6 +161,7 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V8.3", CLOCKS),
     ("V8.4", CLOCKS),
     ("V8.5", CLOCKS),
+    ("V8.6", CLOCKS),
     ("V6.6", STAMPS),
     ("Z3.5", STAMPS),
     ("Z3.6", STAMPS),

@@ -1,5 +1,7 @@
 //! Payloads and stored messages.
 
+use std::num::NonZeroU64;
+
 use data_encoding::HEXLOWER;
 use mles_sansio::{Entry, Frame, Kind, NodeId, Record, Sent};
 use serde_json::{Value, json};
@@ -60,6 +62,7 @@ pub(crate) fn read_record(it: &mut Object) -> Result<Record> {
         entry,
         sent,
         stamp: 0,
+        other_date: it.get("date", |it| it.number())?.and_then(NonZeroU64::new),
     })
 }
 
@@ -70,6 +73,9 @@ pub(crate) fn write_record(record: &Record) -> Value {
     it["seq"] = json!(record.seq);
     it["ts"] = json!(record.ts);
     it["uid"] = json!(*record.uid);
+    if let Some(date) = record.other_date {
+        it["date"] = json!(date.get());
+    }
     if let Some(sent) = record.sent {
         it["sent"] = json!(sent.to_string());
     }

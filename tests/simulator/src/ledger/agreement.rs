@@ -1,7 +1,7 @@
 //! Compares the readers of the audit with each other.
 
 use super::{Delivery, Ledger, Reader, Violation};
-use crate::plan::{EPOCH, HOUR, Kind, SKEW_MAX, Time};
+use crate::plan::{HOUR, Kind, SKEW_MAX, Time};
 
 impl Ledger<'_> {
     /// After the faults, every kind of reader gets at least what the pages of its server show.
@@ -24,10 +24,12 @@ impl Ledger<'_> {
             };
             for other in auditors().filter(is_compared) {
                 let is_current = |row: &&Delivery| {
-                    let is_oldest = pages.deliveries.iter().all(|shown| shown.date >= row.date);
+                    let mut copies = self.messages[row.message].copies.iter();
                     keep == "forever"
-                        || EPOCH + row.at + 2 * SKEW_MAX < row.date + HOUR
-                            && !(is_oldest && self.may_expire_early(server, channel))
+                        || copies.all(|copy| {
+                            row.at + 2 * SKEW_MAX < copy.at() + HOUR
+                                && !self.is_born_expired(copy, server, channel)
+                        })
                 };
                 if other.setup.kind == Kind::Export
                     && !self.may_fill_archive((server, Time::MAX))

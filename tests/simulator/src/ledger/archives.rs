@@ -17,7 +17,7 @@ pub(crate) struct Archive {
 
 #[derive(Clone, Copy)]
 pub(crate) struct Row {
-    pub(crate) date: u64,
+    pub(crate) position: u64,
     pub(crate) has_payload: bool,
 }
 
@@ -63,11 +63,11 @@ impl Ledger<'_> {
         for end in missed.keys() {
             let previous = before.rows.range(..end).next_back();
             let previous = previous.filter(|(id, _)| id.origin == end.origin);
-            let skipped_from = previous.map_or(0, |(_, row)| row.date);
+            let skipped_from = previous.map_or(0, |(_, row)| row.position);
             if let Some((next, row)) = before.rows.range(end..).next()
                 && next.origin == end.origin
                 && has_later_row(*end)
-                && !(next.number == end.number + 1 && has_unknown_loss(skipped_from..row.date))
+                && !(next.number == end.number + 1 && has_unknown_loss(skipped_from..row.position))
             {
                 let evidence = format!(
                     "In {}, server {} has a new hole up to {end}.",
@@ -104,14 +104,11 @@ impl Ledger<'_> {
         let newest = own
             .rows
             .values()
-            .map(|row| row.date)
+            .map(|row| row.position)
             .max()
             .filter(|_| keeps[0] == "latest");
-        // Exception 3: only the daily comparison may bring such messages back.
-        let may_expire_early = self.may_expire_early(own.server, channel);
         let is_evicted = |kind: usize, id: Id| {
-            (self.setup.limits.archive_bytes.is_some()
-                || (keeps[0] == "latest" || may_expire_early) && kind == 1)
+            (self.setup.limits.archive_bytes.is_some() || keeps[0] == "latest" && kind == 1)
                 && own.holes[kind]
                     .keys()
                     .any(|end| end.origin == id.origin && *end >= id)
@@ -121,27 +118,25 @@ impl Ledger<'_> {
         let of_channel = self.messages.iter().filter(|it| it.channel == channel);
         let copies = of_channel.flat_map(|message| &message.copies);
         let deleted = copies.filter(|copy| {
-            copy.deleted.is_some()
-                && !copy.is_misdated()
-                && copy.receipts.iter().any(|it| it.server == own.server)
+            copy.deleted.is_some() && copy.receipts.iter().any(|it| it.server == own.server)
         });
         let successors = deleted
-            .map(|copy| (copy.date, copy.id))
-            .chain(peer.rows.iter().map(|(id, row)| (row.date, *id)));
+            .map(|copy| (copy.position, copy.id))
+            .chain(peer.rows.iter().map(|(id, row)| (row.position, *id)));
         let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
-        // Exception 3: a correction can move a hole out of the retention, and the server then stops asking for it.
-        let is_asked = |date: &u64| *date >= floor[0] || !self.has_wrong_clock();
-        let ends_hole = |id| own.holes[0].get(&id).is_some_and(is_asked);
+        let ends_hole = |id| own.holes[0].contains_key(&id);
         for (&id, row) in peer
             .rows
             .iter()
-            .filter(|(_, row)| floor.iter().all(|floor| row.date >= *floor))
+            .filter(|(_, row)| floor.iter().all(|floor| row.position >= *floor))
         {
             let is_replaced =
-                keeps[0] == "latest" && successors.clone().any(|later| later > (row.date, id));
+                keeps[0] == "latest" && successors.clone().any(|later| later > (row.position, id));
             let what = match own.rows.get(&id) {
                 _ if may_refuse => continue,
-                None if !is_evicted(1, id) && Some(row.date) > newest && !is_replaced => "lacks",
+                None if !is_evicted(1, id) && Some(row.position) > newest && !is_replaced => {
+                    "lacks"
+                }
                 Some(copy) if row.has_payload && !copy.has_payload && !is_evicted(2, id) => {
                     "lacks the payload of"
                 }

@@ -153,15 +153,7 @@ impl Ledger<'_> {
             .find(|(_, is_later)| *is_later)
             .map_or(usize::MAX, |(place, _)| place);
         let allowed = match reader.setup.kind == Kind::Pages {
-            // Exception 3: the loss of an earlier run has the date of the next start.
-            is_pages
-                if self.may_keep_wrong_dates()
-                    && (is_pages || reader.setup.kind == Kind::Poller) =>
-            {
-                0..=usize::MAX
-            }
             true => {
-                // Exception 3: a wrong date can put an earlier message after the next one.
                 let previous = places().take_while(|(place, _)| *place < next).last();
                 previous.map_or(0, |(place, _)| place + 1)..=usize::MAX
             }

@@ -1,7 +1,7 @@
 //! What the faults of a run may have destroyed, and thus which exceptions apply.
 
 use super::{Amnesia, Deleted, Ledger, Message, Receipt};
-use crate::plan::{Action, HOUR, SECOND, Time};
+use crate::plan::{Action, SECOND, Time};
 
 impl Ledger<'_> {
     /// The earliest time from which a server may not have saved what it has received. It needs `span` with a good disk.
@@ -125,26 +125,6 @@ impl Ledger<'_> {
             })
     }
 
-    pub(super) fn has_wrong_clock_before(&self, time: Time) -> bool {
-        let mut earlier = self.steps.iter().filter(|step| step.at <= time);
-        earlier.any(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind))
-    }
-
-    pub(super) fn has_clock_error_above(&self, error: Time) -> bool {
-        self.steps.iter().any(|step| {
-            matches!(step.action, Action::ClockAhead | Action::ClockBehind)
-                && step.clock_error() > error
-        })
-    }
-
-    pub(super) fn has_wrong_clock_at(&self, time: Time) -> bool {
-        let mut faults = self
-            .steps
-            .iter()
-            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        faults.any(|step| (step.at..=step.at + step.lasts).contains(&time))
-    }
-
     /// Whether a deletion has had a working link to a server that has never lost anything.
     pub(super) fn has_spread(&self, deleted: Deleted) -> bool {
         let mut faults = self.steps.iter().filter(|step| {
@@ -186,81 +166,11 @@ impl Ledger<'_> {
         self.setup.servers.len() == 1
     }
 
-    pub(crate) fn has_wrong_clock(&self) -> bool {
-        self.has_step(|action| matches!(action, Action::ClockAhead | Action::ClockBehind))
-    }
-
-    /// Exception 3: a run does not correct dates that its own clock has never shown (V8.3).
-    pub(crate) fn note_start(&mut self, server: usize, now: Time) {
-        self.has_unshown_dates |= self.steps.iter().any(|step| {
-            (step.action, step.target) == (Action::ClockAhead, server)
-                && step.at + step.lasts <= now
-        });
-    }
-
-    pub(crate) fn may_keep_wrong_dates(&self) -> bool {
-        self.may_trust_wrong_clock || self.has_unshown_dates
-    }
-
-    pub(crate) fn note_start_with_wrong_clock(&mut self, server: usize, now: Time) {
-        let may_lose_time = self.has_step(|action| {
-            matches!(
-                action,
-                Action::Wipe
-                    | Action::Damage
-                    | Action::Restore
-                    | Action::PowerCut
-                    | Action::FullDisk
-                    | Action::StalledDisk
-                    | Action::SlowDisk
-            )
-        });
-        let lasting = self
-            .messages
-            .iter()
-            .filter(|message| !message.may_be_deleted() && self.keeps_all(server, message.channel));
-        let has_message = lasting
-            .flat_map(|message| &message.copies)
-            .flat_map(|copy| &copy.receipts)
-            .any(|receipt| {
-                receipt.server == server
-                    && receipt.is_kept
-                    && !receipt.is_forgotten()
-                    && receipt.at + 2 * SECOND < now
-            });
-        self.may_trust_wrong_clock |= may_lose_time || !has_message;
-    }
-
-    /// Exception 3: to a server, the age of a backup is downtime, after which it can't tell that stored dates are wrong.
-    pub(crate) fn note_restore(&mut self, server: usize, now: Time) {
-        let mut steps = self.steps.iter();
-        let backup = steps.rfind(|step| step.action == Action::Backup && step.target == server);
-        self.may_trust_wrong_clock |= backup
-            .is_some_and(|backup| backup.at + HOUR < now && self.has_wrong_clock_at(backup.at));
-    }
-
-    /// Exception 3: an idle server stores its time only when it stops. Without that record, idle time looks like downtime.
-    pub(crate) fn note_lost_time(&mut self, server: usize, now: Time) {
-        let copies = self.messages.iter().flat_map(|message| &message.copies);
-        let mut receipts = copies.flat_map(|copy| &copy.receipts);
-        let is_recent = |receipt: &Receipt| {
-            receipt.server == server && !receipt.is_forgotten() && now < receipt.at + HOUR
-        };
-        if HOUR < now && !receipts.any(is_recent) {
-            self.long_downtimes.push(server);
-        }
-    }
-
-    /// Exception 3: whether a clock that was ahead may have made recent messages expire.
-    pub(crate) fn may_expire_early(&self, server: usize, channel: usize) -> bool {
-        self.setup.servers[server].keep[channel] == "1h"
-            && self.has_step_at(server, Action::ClockAhead)
-    }
-
     /// Whether a server's settings let nothing of a channel expire in a run.
     pub(super) fn keeps_all(&self, server: usize, channel: usize) -> bool {
         let keep = self.setup.servers[server].keep[channel];
-        (keep == "forever" || keep == "1y" && !self.may_keep_wrong_dates())
+        (keep == "forever"
+            || keep == "1y" && !self.may_expire_early(server, channel, 0..=Time::MAX))
             && self.setup.limits.archive_bytes.is_none()
     }
 }

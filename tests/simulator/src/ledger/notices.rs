@@ -73,7 +73,7 @@ impl Ledger<'_> {
                 follows_deletion
                     || others.any(|other| {
                         self.arrival(reader, other.message).cmp(&arrival)
-                            != other.date.cmp(&last.date)
+                            != other.position.cmp(&last.position)
                     })
             })
     }

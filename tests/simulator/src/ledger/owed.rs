@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::{Accepted, Ledger, Message, Reader};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, MILLISECOND, SKEW_MAX, Step, Time};
+use crate::plan::{EPOCH, Key, Kind, MILLISECOND, Time};
 
 impl Ledger<'_> {
     /// Whether a reader must get a message, or else a notice.
@@ -32,7 +32,7 @@ impl Ledger<'_> {
         {
             return false;
         }
-        // Exception 3: the start of such a member is a date, and clocks differ.
+        // The start of such a member is a position, and counters differ like clocks.
         let began = reader.first_caught_up.unwrap_or_default();
         let skew = self
             .setup
@@ -42,8 +42,9 @@ impl Ledger<'_> {
             .max()
             .unwrap_or(0);
         let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
-            || copy.date > EPOCH + began + skew + MILLISECOND;
-        if setup.key == Key::Guest && (copy.date < EPOCH + GUEST_FROM || copy.is_misdated()) {
+            || copy.position > EPOCH + began + skew + MILLISECOND
+                && !self.may_lie_before(copy, (reader.first_server, began));
+        if setup.key == Key::Guest && !self.is_for_guest(copy) {
             return false;
         }
         // Any other selection by date affects only a replay, and only its start.
@@ -54,62 +55,16 @@ impl Ledger<'_> {
         {
             return true;
         }
-        // Exception 3: by its date, the message had expired before it was sent.
-        if self.may_keep_wrong_dates()
-            && self.setup.servers[setup.server].keep[message.channel] == "1h"
-            && copy.date + HOUR < EPOCH + copy.at()
+        // Exception 3: an archive does not report a hole that has expired.
+        if !self.is_healthy(setup.server, copy.at(), copy.at())
+            && self.may_expire_early(setup.server, message.channel, passed_at..=passed_at)
         {
             return false;
         }
-        let clock_faults = self
-            .steps
-            .iter()
-            .filter(|step| matches!(step.action, Action::ClockAhead | Action::ClockBehind));
-        let has_second_fault = clock_faults.count() > 1;
-        // Exception 3: a server that trusts a wrong clock corrects right dates when that error returns.
-        let is_behind = |step: &Step| {
-            step.action == Action::ClockBehind
-                && copy.at() <= step.at + step.lasts
-                && step.at <= passed_at
-        };
-        let may_be_backdated =
-            self.may_keep_wrong_dates() && has_second_fault && self.steps.iter().any(is_behind);
-        if setup.key == Key::Guest && may_be_backdated && Some(copy.at()) < self.audit_at {
-            return false;
-        }
-        let has_earlier_position = reader
-            .deliveries
-            .first()
-            .is_some_and(|first| Some(first.at) < self.audit_at);
-        // A member keeps the start of its first replay, and a poller's position follows its messages.
-        let dated_at = if setup.kind == Kind::Poller {
-            passed_at
-        } else {
-            began
-        };
-        // A start that is too early hides nothing, and dates that are far ahead stay on their server (S2.5).
-        let may_start_late = self.steps.iter().any(|step| {
-            step.action == Action::ClockAhead
-                && step.at <= began
-                && (step.target == setup.server || reader.has_moved)
-        });
-        let has_wrong_date = reader.has_wrong_date
-            && self.has_wrong_clock_before(dated_at)
-            && (may_start_late || self.may_keep_wrong_dates() || setup.kind == Kind::Poller);
-        let has_vague_position = (may_be_backdated
-            || (has_second_fault || self.may_keep_wrong_dates()) && has_wrong_date)
-            && (!self.is_auditor(reader)
-                || has_earlier_position && Some(copy.at()) < self.audit_at);
         match setup.kind {
             Kind::Everything | Kind::FeedOfNames | Kind::FeedOfPrefix => true,
-            // Exception 3: a position from one wrong clock looks right under the next.
-            Kind::Usual | Kind::Newest | Kind::Poller if has_vague_position => false,
-            // Exception 3
-            Kind::Usual | Kind::Newest => {
-                is_after_start
-                    && !(copy.is_misdated() && self.has_wrong_clock_before(began + SKEW_MAX))
-            }
-            Kind::Poller => !copy.is_misdated() && !self.follows_returned_id(reader, copy),
+            Kind::Usual | Kind::Newest => is_after_start,
+            Kind::Poller => !self.follows_returned_id(reader, copy),
             Kind::Pages => self.is_on_pages(reader, message, copy, proven_at.is_some()),
             Kind::SendOnly | Kind::Export => false,
         }
@@ -170,7 +125,7 @@ impl Ledger<'_> {
     /// Exception 2: a poller has resumed with the id of a newer message, which its server has lost and got back.
     fn follows_returned_id(&self, reader: &Reader, copy: &Accepted) -> bool {
         reader.deliveries.iter().any(|passed| {
-            passed.date >= copy.date
+            passed.position >= copy.position
                 && passed.at < reader.connection.1
                 && self
                     .arrival(reader, passed.message)

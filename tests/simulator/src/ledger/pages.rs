@@ -1,7 +1,7 @@
 //! Promise 5: which messages the pages must show, or else mark as missing.
 
 use super::{Accepted, Delivery, Ledger, Message, Reader, Receipt};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
+use crate::plan::{Action, HOUR, Key, Kind, SECOND, SKEW_MAX, Time};
 
 /// No announcement costs more in a window, in bytes.
 const ANNOUNCEMENT: usize = 120;
@@ -20,7 +20,6 @@ impl Ledger<'_> {
             is_stored
                 && self.count_later(pages, copy) == 0
                 && !self.may_fill_archive(pages.connection)
-                && !self.has_wrong_clock_before(pages.connection.1)
         } else {
             (is_stored || self.has_visible_place(pages, message, copy, has_arrived))
                 && !self.may_have_expired(pages, copy)
@@ -43,14 +42,13 @@ impl Ledger<'_> {
         let is_readable = self.is_healthy(server, read_at, read_at)
             || keep.is_empty() && self.has_kept_running(server, receipt.at, read_at);
         let is_retained = match keep {
-            "latest" => {
-                pages.deliveries.iter().all(|other| other.date < copy.date) && !copy.is_misdated()
-            }
+            "latest" => pages
+                .deliveries
+                .iter()
+                .all(|other| other.position < copy.position),
             _ => !self.may_have_expired(pages, copy),
         };
-        // Exception 3
-        let may_be_hidden = pages.setup.key == Key::Guest
-            && (copy.date < EPOCH + GUEST_FROM || self.has_wrong_clock_before(read_at));
+        let may_be_hidden = pages.setup.key == Key::Guest && !self.is_for_guest(copy);
         if receipt.at >= read_at || !is_readable || !is_retained || may_be_hidden {
             return false;
         }
@@ -104,35 +102,10 @@ impl Ledger<'_> {
 
     /// Whether a message is older than its retention, or looks so under a wrong clock (exception 3).
     fn may_be_too_old(&self, pages: &Reader, copy: &Accepted) -> bool {
-        match self.retention(pages) {
-            "1h" => {
-                self.may_look_old(pages, copy)
-                    || copy.at() + HOUR < pages.connection.1 + 2 * SKEW_MAX
-            }
-            "1y" => {
-                self.may_look_old(pages, copy)
-                    && self.has_clock_error_above(300 * 24 * HOUR)
-                    && (self.may_keep_wrong_dates() || !self.is_auditor(pages))
-            }
-            // L1.3: a start cannot tell a clock that is months ahead from a long downtime.
-            "" => {
-                self.may_look_old(pages, copy)
-                    && self.has_clock_error_above(30 * 24 * HOUR)
-                    && !self.has_kept_running(pages.setup.server, copy.at(), pages.connection.1)
-            }
-            _ => false,
-        }
-    }
-
-    fn may_look_old(&self, pages: &Reader, copy: &Accepted) -> bool {
-        let (server, read_at) = pages.connection;
-        let was_ahead = self.steps.iter().any(|step| {
-            (step.action, step.target) == (Action::ClockAhead, server) && step.at <= read_at
-        });
-        Some(copy.at()) < self.audit_at
-            && (self.may_keep_wrong_dates() && self.has_wrong_clock_before(read_at)
-                || copy.is_misdated()
-                || was_ahead)
+        let ((server, read_at), channel) = (pages.connection, pages.setup.channel);
+        self.may_expire_early(server, channel, read_at..=read_at)
+            || self.is_born_expired(copy, server, channel)
+            || self.retention(pages) == "1h" && copy.at() + HOUR < pages.connection.1 + 2 * SKEW_MAX
     }
 
     /// Whether the pages contain a message after the hole that the loss of this one would leave.
@@ -144,31 +117,21 @@ impl Ledger<'_> {
         has_arrived: bool,
     ) -> bool {
         let (server, read_at) = pages.connection;
-        // Exception 3: an archive places its holes by their dates.
-        if !self.retention(pages).is_empty()
-            && self.may_keep_wrong_dates()
-            && self.may_look_old(pages, copy)
-        {
-            return false;
-        }
         // A hole is shown at its end, which can be the origin's last message.
         let of_origin = self.accepted_until(read_at).filter(|(other, accepted)| {
             other.channel == message.channel && accepted.id.origin == copy.id.origin
         });
         let end = if self.is_auditor(pages) {
-            copy.date
+            copy.position
         } else {
-            of_origin.fold(copy.date, |end, (_, other)| end.max(other.date))
+            of_origin.fold(copy.position, |end, (_, other)| end.max(other.position))
         };
-        let is_later =
-            |last: &Delivery| (end + 1..EPOCH + read_at + 2 * SKEW_MAX).contains(&last.date);
+        let is_later = |last: &Delivery| last.position > end;
         // The loss of a failed disk ends only when the disk works again (V2.5).
         let has_end = has_arrived && self.is_healthy(server, copy.at(), read_at);
         self.places_of(pages, message, copy)
             .any(|(_, is_later)| is_later)
-            || (has_end || self.is_auditor(pages))
-                && !copy.is_misdated()
-                && pages.deliveries.last().is_some_and(is_later)
+            || (has_end || self.is_auditor(pages)) && pages.deliveries.last().is_some_and(is_later)
     }
 
     /// Whether the server has archived a message, and can still read it.
@@ -205,7 +168,6 @@ impl Ledger<'_> {
         let has_place = later == 0
             || later < places
                 && self.fits_channel(message.channel, read_at)
-                && !self.has_wrong_clock_before(read_at)
                 && (keep.is_empty() || !self.may_fill_archive(pages.connection));
         let is_safe = (self.is_healthy(server, receipt.at, read_at)
             || self.has_kept_running(server, receipt.at, read_at))
@@ -221,14 +183,12 @@ impl Ledger<'_> {
     /// The number of messages that may follow one on the server of some pages.
     fn count_later(&self, pages: &Reader, copy: &Accepted) -> usize {
         let (server, read_at) = pages.connection;
-        let is_in_audit = self.audit_at.is_some_and(|at| at <= copy.at());
         let is_there = |receipt: &Receipt| receipt.server == server && receipt.at <= read_at;
         let later = self.accepted_until(read_at).filter(|(message, other)| {
             message.channel == pages.setup.channel
                 && other.id != copy.id
                 && (self.has_copies(server, read_at) || other.receipts.iter().any(is_there))
-                && (other.at() > copy.at()
-                    || other.date >= copy.date && !(is_in_audit && other.is_misdated()))
+                && (other.at() > copy.at() || other.position >= copy.position)
         });
         later.count()
     }
@@ -300,31 +260,10 @@ impl Ledger<'_> {
 
     /// Whether a size limit may have removed a message that is older than all those of a reader.
     fn may_have_been_displaced(&self, reader: &Reader, copy: &Accepted) -> bool {
-        let date = self.latest_date(reader, copy);
         self.may_fill_archive(reader.connection)
-            && (copy.is_misdated() || reader.deliveries.iter().all(|other| other.date >= date))
-    }
-
-    /// The latest date that a message can have on the server of a reader.
-    ///
-    /// Exception 3: a server that backdates a message also backdates the earlier ones, so `copy.date` can be outdated.
-    /// That server is either the one that has accepted both messages, or the reader's.
-    fn latest_date(&self, reader: &Reader, copy: &Accepted) -> u64 {
-        let (server, read_at) = reader.connection;
-        let has_reached_reader = copy.receipts.iter().any(|receipt| {
-            receipt.server == server && receipt.at < read_at && !receipt.is_forgotten_at(read_at)
-        });
-        let is_later_and_backdated = |other: &&Delivery| {
-            self.messages[other.message].copies.iter().any(|later| {
-                let has_same_server = later.receipts[0].server == copy.receipts[0].server;
-                let is_redated = other.date + HOUR < later.date;
-                later.id == other.id
-                    && (later.at(), later.id) > (copy.at(), copy.id)
-                    && other.date + HOUR < EPOCH + later.at()
-                    && (has_same_server || is_redated && has_reached_reader)
-            })
-        };
-        let backdated = reader.deliveries.iter().filter(is_later_and_backdated);
-        backdated.fold(copy.date, |date, other| date.min(other.date))
+            && reader
+                .deliveries
+                .iter()
+                .all(|other| other.position >= copy.position)
     }
 }

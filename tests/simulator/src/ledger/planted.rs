@@ -92,6 +92,7 @@ impl Ledger<'_> {
                 reader.deliveries.push(Delivery {
                     message: delivery.message,
                     id: delivery.id,
+                    position: delivery.position,
                     date: delivery.date,
                     ..last
                 });

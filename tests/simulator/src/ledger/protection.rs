@@ -3,7 +3,7 @@
 use super::archives::{Archive, Row};
 use super::{Id, Ledger, Violation};
 use crate::plan::small_replica::has_small_replica;
-use crate::plan::{Action, CHANNELS, EPOCH, Time};
+use crate::plan::{Action, CHANNELS, EPOCH, SECOND, Time};
 
 const PROPERTY: &str = "what is reported as protected survives a dead disk";
 
@@ -57,7 +57,11 @@ impl Ledger<'_> {
                     format!("Server {} is said to lack {name}.", claim.copy),
                 ));
             }
-            if is_damaged || is_excluded || claimed.rows.is_empty() {
+            // The next comparison follows soon after the clock is right (V8.6).
+            let looks_expired = [claim.original, claim.copy].into_iter().any(|server| {
+                self.may_expire_early(server, channel, now.saturating_sub(90 * SECOND)..=now)
+            });
+            if is_damaged || is_excluded || looks_expired || claimed.rows.is_empty() {
                 continue;
             }
             if keeps_less {
@@ -120,10 +124,9 @@ impl Ledger<'_> {
             || receipt.is_some_and(|receipt| {
                 let is_from_client =
                     accepted.receipts[0].server == claim.original && receipt.is_promised;
-                let is_dated =
-                    (is_from_client || self.is_calm_until(Time::MAX)) && !self.has_wrong_clock();
+                let is_dated = is_from_client || self.is_calm_until(Time::MAX);
                 // The receipt of a post has the time at which the request began.
-                is_dated && accepted.date.max(EPOCH + skew + receipt.at) < claim.until
+                is_dated && accepted.position.max(EPOCH + skew + receipt.at) < claim.until
             })
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{ALTERED, Accepted, Id, Ledger, Receipt, Violation, number_in};
-use crate::plan::{EPOCH, Key, Kind, ReaderSetup, SKEW_MAX, Time, seconds};
+use crate::plan::{Key, Kind, ReaderSetup, Time, seconds};
 
 #[derive(Clone)]
 pub(super) struct Reader {
@@ -12,8 +12,8 @@ pub(super) struct Reader {
     /// The server of its current connection, and the start of that connection.
     pub(super) connection: (usize, Time),
     pub(super) has_moved: bool,
-    /// Whether its position may contain a date from a wrong clock.
-    pub(super) has_wrong_date: bool,
+    /// The server of its first complete replay.
+    pub(super) first_server: usize,
     pub(super) stubs: Vec<Id>,
     pub(super) first_caught_up: Option<Time>,
     pub(super) is_caught_up: bool,
@@ -26,6 +26,7 @@ pub(super) struct Reader {
 pub(super) struct Delivery {
     pub(super) message: usize,
     pub(super) id: Id,
+    pub(super) position: u64,
     pub(super) date: u64,
     pub(super) at: Time,
     pub(super) server: usize,
@@ -112,7 +113,7 @@ impl Ledger<'_> {
             setup,
             connection: (setup.server, 0),
             has_moved: false,
-            has_wrong_date: false,
+            first_server: setup.server,
             stubs: Vec::new(),
             first_caught_up: None,
             is_caught_up: false,
@@ -139,7 +140,10 @@ impl Ledger<'_> {
 
     /// The reader has reached the end of a replay.
     pub(crate) fn catch_up(&mut self, reader: usize, now: Time) {
-        self.readers[reader].first_caught_up.get_or_insert(now);
+        if self.readers[reader].first_caught_up.is_none() {
+            self.readers[reader].first_caught_up = Some(now);
+            self.readers[reader].first_server = self.readers[reader].connection.0;
+        }
         self.readers[reader].is_caught_up = true;
         let connection @ (_, until) = self.readers[reader].connection;
         self.readers[reader].up_to_date.push(UpToDate {
@@ -147,11 +151,16 @@ impl Ledger<'_> {
             until,
             at: now,
         });
-        self.readers[reader].has_wrong_date |= self.has_wrong_clock_at(now)
-            || self.has_wrong_clock_at(self.readers[reader].connection.1);
     }
 
-    pub(crate) fn deliver(&mut self, reader: usize, at: Time, payload: &[u8], id: Id, date: u64) {
+    pub(crate) fn deliver(
+        &mut self,
+        reader: usize,
+        at: Time,
+        payload: &[u8],
+        id: Id,
+        [position, date]: [u64; 2],
+    ) {
         let (reader, message) = (
             &mut self.readers[reader],
             number_in(payload).expect("only messages are delivered"),
@@ -160,7 +169,6 @@ impl Ledger<'_> {
             !payload.ends_with(ALTERED),
             "Violated: m{message} is delivered with altered bytes"
         );
-        reader.has_wrong_date |= date > EPOCH + at + 2 * SKEW_MAX;
         let (server, connected_at) = reader.connection;
         // Live messages keep the order of their arrival.
         let receipts = self.messages[message]
@@ -181,6 +189,7 @@ impl Ledger<'_> {
         reader.deliveries.push(Delivery {
             message,
             id,
+            position,
             date,
             at,
             server,

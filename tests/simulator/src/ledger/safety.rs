@@ -1,12 +1,14 @@
 //! Nothing wrong arrives: nothing deleted, nothing forbidden, and no wrong date.
 
-use super::{Accepted, Deleted, Delivery, Ledger, Reader, Violation};
+use super::{Deleted, Delivery, Ledger, Reader, Violation};
 use crate::coverage::{Coverage, Rare};
-use crate::plan::{Action, EPOCH, GUEST_FROM, HOUR, Key, Kind, SECOND, SKEW_MAX, seconds};
+use crate::plan::{HOUR, Key, Kind, SECOND, Time, seconds};
+
+/// V8.2
+const DATE_PRECISION: Time = 61 * SECOND;
 
 impl Ledger<'_> {
     pub(crate) fn judge(&self, coverage: &mut Coverage) -> Result<(), Violation> {
-        self.check_dates()?;
         for reader in self
             .readers
             .iter()
@@ -14,19 +16,9 @@ impl Ledger<'_> {
         {
             self.check_reader(reader, coverage)?;
         }
-        let is_corrected = |delivery: &Delivery| {
-            self.messages[delivery.message]
-                .copies
-                .iter()
-                .all(|copy| copy.date > delivery.date)
-        };
-        if self
-            .readers
-            .iter()
-            .flat_map(|reader| &reader.deliveries)
-            .any(is_corrected)
-        {
-            coverage.count_state(Rare::DatesAreCorrected);
+        let mut copies = self.messages.iter().flat_map(|message| &message.copies);
+        if copies.any(|copy| copy.position > copy.date + HOUR) {
+            coverage.count_state(Rare::PositionIsNoDate);
         }
         self.check_agreement()
     }
@@ -44,44 +36,6 @@ impl Ledger<'_> {
         self.check_notices(reader)
     }
 
-    /// Whether some clock was wrong when a server accepted a message.
-    fn had_wrong_clock(&self, copy: &Accepted) -> bool {
-        let needs_operator = self.may_trust_wrong_clock && Some(copy.at()) < self.audit_at;
-        // Exception 3: after an idle time, the dates from a wrong clock may be less than an hour ahead.
-        let is_tolerated = (EPOCH + copy.at()..=EPOCH + copy.at() + HOUR + SKEW_MAX)
-            .contains(&copy.date)
-            && self
-                .steps
-                .iter()
-                .any(|step| step.action == Action::ClockAhead && step.at + HOUR < copy.at());
-        needs_operator || is_tolerated || self.has_wrong_clock_at(copy.at())
-    }
-
-    fn check_dates(&self) -> Result<(), Violation> {
-        for (number, message) in self.messages.iter().enumerate() {
-            // V8.2: the trusted time lags by less than the smallest error of a clock.
-            let is_behind =
-                |copy: &Accepted| copy.date + 2 * HOUR <= EPOCH + copy.at() + SKEW_MAX + SECOND;
-            if !self.may_trust_wrong_clock && message.copies.iter().any(is_behind) {
-                let evidence = format!("m{number} got the date of a clock that was behind.");
-                return Err(Violation::new("the trusted time dates messages", evidence));
-            }
-            let needs_operator =
-                |copy: &Accepted| self.has_unshown_dates && Some(copy.at()) < self.audit_at;
-            if let Some(copy) = message.copies.iter().find(|copy| {
-                copy.is_misdated() && !self.had_wrong_clock(copy) && !needs_operator(copy)
-            }) {
-                let evidence = format!(
-                    "m{number} got the date {} at {}, when all clocks were right.",
-                    copy.date,
-                    seconds(copy.at())
-                );
-                return Err(Violation::new("dates recover", evidence));
-            }
-        }
-        Ok(())
-    }
-
     fn check_delivery(&self, reader: &Reader, delivery: &Delivery) -> Result<(), Violation> {
         let (number, message) = (delivery.message, &self.messages[delivery.message]);
         let is_asked_for = reader.setup.kind.is_feed() || message.channel == reader.setup.channel;
@@ -95,12 +49,20 @@ impl Ledger<'_> {
                 format!("got m{number} as {}", delivery.id),
             );
         };
+        if delivery.position != copy.position || delivery.date.abs_diff(copy.date) > DATE_PRECISION
+        {
+            let (position, date) = (delivery.position, delivery.date);
+            return reader.violates(
+                "a message keeps its position, and has the date of its server's clock",
+                format!(
+                    "got m{number} at {position} with the date {date}, instead of {} and {}",
+                    copy.position, copy.date
+                ),
+            );
+        }
         let is_forbidden = match reader.setup.key {
             Key::Operator => false,
-            Key::Guest => {
-                message.channel != 0
-                    || copy.at() + SKEW_MAX + SECOND < GUEST_FROM && !self.had_wrong_clock(copy)
-            }
+            Key::Guest => message.channel != 0 || self.is_hidden_from_guest(copy),
             Key::Revocable => self
                 .revoked_at
                 .is_some_and(|at| at < copy.at().max(delivery.connected_at)),

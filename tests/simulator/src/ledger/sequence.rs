@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Accepted, Delivery, Gap, Id, Ledger, Message, Reader, Violation};
+use super::{Delivery, Gap, Id, Ledger, Message, Reader, Violation};
 use crate::plan::{Action, Kind};
 
 impl Reader {
@@ -52,7 +52,7 @@ impl Ledger<'_> {
             // Exception 4: a server can order only the messages that it knows.
             let first = &message.copies[0];
             let is_second_copy = first.id != delivery.id && !first.receipts[0].is_kept;
-            if is_second_copy || self.may_have_two_dates(message, kind, delivery) {
+            if is_second_copy {
                 continue;
             }
             let origin = (!is_certain).then_some(delivery.id.origin);
@@ -88,17 +88,12 @@ impl Ledger<'_> {
         let copies = |delivery: &Delivery| self.messages[delivery.message].copies.iter();
         let mut receipts = copies(last).flat_map(|copy| &copy.receipts);
         // Exception 2: the id's message is late, or the server has lost or deleted it.
-        let is_late = last.date <= delivery.date && last.id.origin != delivery.id.origin;
+        let is_late = last.position <= delivery.position && last.id.origin != delivery.id.origin;
         let is_lost =
             receipts.any(|it| it.server == last.server && it.is_forgotten()) || self.is_gone(last);
-        // Exception 3
-        let is_misdated = reader.has_wrong_date
-            || copies(last)
-                .chain(copies(delivery))
-                .any(Accepted::is_misdated);
         // Even a lost id covers the older messages of its origin, but only in the replay (Q4.2).
         let is_restored = self.is_restored_live(last, delivery);
-        is_late || is_lost && last.id.origin != delivery.id.origin || is_restored || is_misdated
+        is_late || is_lost && last.id.origin != delivery.id.origin || is_restored
     }
 
     /// Whether the server had lost both messages when the poller resumed with the id of `last`,
@@ -138,16 +133,5 @@ impl Ledger<'_> {
         may_be_dropped
             || !knows_first
             || message.copies.iter().any(|copy| !copy.receipts[0].is_kept)
-    }
-
-    /// Exception 3: a file that is damaged or unwritable has other dates than the window.
-    fn may_have_two_dates(&self, message: &Message, kind: Kind, delivery: &Delivery) -> bool {
-        use Action::{Damage, FullDisk, SlowDisk, StalledDisk};
-        let needs_operator = self.may_keep_wrong_dates()
-            && (kind == Kind::Export || self.has_step_at(delivery.server, Damage));
-        let is_behind = self.has_step(|action| matches!(action, FullDisk | SlowDisk | StalledDisk));
-        (kind.is_snapshot() || kind == Kind::Poller)
-            && message.copies.iter().any(Accepted::is_misdated)
-            && (needs_operator || is_behind)
     }
 }

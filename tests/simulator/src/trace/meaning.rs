@@ -169,6 +169,7 @@ impl Meaning {
             _ if has("deletions") || has("deleted") => {
                 detail("deletions", "V5.2", "The servers compare their deletions.")
             }
+            _ if has("counter") => detail("counter", "V8.5", "The sender's counter has jumped."),
             _ if has("lost") => major("lost", "V5.3", "The sender cannot supply some messages."),
             _ if has("want") || has("found") => detail(
                 "prefixes",

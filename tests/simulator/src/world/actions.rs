@@ -160,15 +160,6 @@ impl World<'_> {
             Rare::StopWithFullDisk,
             self.servers[server].machine.has(|state| state.full_disk),
         );
-        let machine = &self.servers[server].machine;
-        if machine.has(|state| {
-            state
-                .unwritable()
-                .max(state.slow_disk)
-                .max(state.stalled_disk)
-        }) {
-            self.ledger.note_lost_time(server, self.now());
-        }
     }
 
     fn crash(&mut self, step: &Step) {
@@ -187,7 +178,6 @@ impl World<'_> {
             self.ledger.unsaved_since(server, self.now(), span, amnesia),
             amnesia,
         );
-        self.ledger.note_lost_time(server, self.now());
         if is_power_cut {
             self.cut_power(step);
         }
@@ -230,7 +220,6 @@ impl World<'_> {
         std::fs::rename(folder.with_extension("backup"), folder).expect("the backup exists");
         machine.sync_all_folders();
         self.ledger.forget(server, since, Amnesia::Disk);
-        self.ledger.note_restore(server, self.now());
         self.count(Rare::BackupIsRestored, true);
     }
 }

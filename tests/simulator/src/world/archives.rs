@@ -108,7 +108,7 @@ impl World<'_> {
                         _ = archive.rows.insert(
                             id,
                             Row {
-                                date: number(2)?,
+                                position: number(2)?,
                                 has_payload: row.get(3)?,
                             },
                         )

@@ -1,6 +1,6 @@
 //! The end of a run: the faults are over, every kind of reader reads everything, and the ledger judges.
 
-use mles_sansio::{Node, Now};
+use mles_sansio::Node;
 
 use super::{Detail, World};
 use crate::coverage::Rare;
@@ -30,37 +30,15 @@ impl World<'_> {
             65 * SECOND
         });
         self.await_suspended_probes();
-        // Exception 3: dates that are far ahead stay on their server until the clock is confirmed.
-        let unaided = match self.ledger.may_keep_wrong_dates() {
-            true => Ok(()),
-            false => {
-                self.await_repairs();
-                self.await_protection()?;
-                self.compare_archives()
-            }
-        };
+        self.await_repairs();
+        self.await_protection()?;
+        let unaided = self.compare_archives();
         if self.has_small_replica() {
             return Ok(());
         }
         self.tell(Detail::Steps, || {
             "New readers start on every server, and each channel gets further messages.".to_owned()
         });
-        for process in 0..self.processes.len() {
-            let now = Now {
-                unix: self.processes[process].threads.machine.date(),
-                ..Now::default()
-            };
-            if self.ledger.may_keep_wrong_dates()
-                && self.processes[process]
-                    .inspect(|node| node.clock_lag(now))
-                    .flatten()
-                    .is_some()
-            {
-                let services = self.processes[process].services.as_ref();
-                let confirmation = services.expect("the process runs").confirmation();
-                self.input(process, confirmation);
-            }
-        }
         self.ledger.audit_at = Some(self.now());
         let planned_watchers = self.watchers.len();
         for &(server, channel) in &places {

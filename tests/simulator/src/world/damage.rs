@@ -2,12 +2,10 @@
 
 use std::fs::{self, File};
 use std::os::unix::fs::{FileExt, symlink};
-use std::path::Path;
 
 use fastrand::Rng;
 use mles_server::history::contents::check::check;
 use mles_server::run::stepped::Services;
-use rusqlite::{Connection, OpenFlags};
 
 use super::protection::CONFIRM_TIME;
 use super::{Detail, World};
@@ -17,18 +15,6 @@ use crate::plan::{Action, SECOND, Step, seconds};
 
 const SECTOR: u64 = 512;
 const HONEST: &str = "the status is good only if the archive is readable and is being written";
-
-/// The trusted time in a file, without its write-ahead log.
-fn stored_time(path: &Path) -> Option<[i64; 3]> {
-    let flags = OpenFlags::SQLITE_OPEN_READ_ONLY | OpenFlags::SQLITE_OPEN_URI;
-    let uri = format!("file:{}?immutable=1", path.display());
-    let file = Connection::open_with_flags(uri, flags).ok()?;
-    let select = "SELECT date, lead, observed FROM clock";
-    file.query_row(select, [], |row| {
-        Ok([row.get(0)?, row.get(1)?, row.get(2)?])
-    })
-    .ok()
-}
 
 impl World<'_> {
     /// Overwrites eight sectors with zeros or with noise. The server is running, or is stopped meanwhile.
@@ -54,16 +40,8 @@ impl World<'_> {
         if rng.bool() {
             rng.fill(&mut bytes);
         }
-        let path = self.servers[step.target].machine.file();
-        let time = self
-            .ledger
-            .has_wrong_clock()
-            .then(|| stored_time(&path))
-            .flatten();
         file.write_all_at(&bytes, offset)
             .expect("the file is writable");
-        // Exception 3
-        self.ledger.may_trust_wrong_clock |= time.is_some() && stored_time(&path) != time;
         let moment = ["while it runs", "during a restart", "after a restart"][usize::from(moment)];
         self.tell(Detail::Steps, || {
             format!("The damage begins at byte {offset} of {length}, {moment}.")

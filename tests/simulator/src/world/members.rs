@@ -50,6 +50,10 @@ impl World<'_> {
     }
 
     pub(super) fn start_member(&mut self, index: usize) {
+        self.invite(
+            self.members[index].setup.key,
+            self.members[index].setup.server,
+        );
         let seed = self.seed(100 + index, self.members[index].runs);
         let member = &mut self.members[index];
         if member.client.is_some() {
@@ -181,8 +185,13 @@ impl World<'_> {
             ClientOutput::Deliver { delivery, envelope } if delivery.joined.is_none() => {
                 let envelope = envelope.expect("the server supports entries");
                 let id = Id::new(envelope.id.server, envelope.id.number);
-                self.ledger
-                    .deliver(member.reader, now, &delivery.frame.payload, id, envelope.ts);
+                self.ledger.deliver(
+                    member.reader,
+                    now,
+                    &delivery.frame.payload,
+                    id,
+                    [envelope.position, envelope.ts],
+                );
             }
             ClientOutput::Stored(range) => {
                 let messages = range.filter_map(|number| member.unreported[number as usize].take());

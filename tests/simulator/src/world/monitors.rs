@@ -6,7 +6,7 @@ use super::actors::server_key;
 use super::network::Packet;
 use super::{World, abort};
 use crate::duties::{Monitor, Settings, blame};
-use crate::plan::{CHANNELS, MILLISECOND};
+use crate::plan::{CHANNELS, MILLISECOND, SKEW_MAX};
 use crate::port::PortAction;
 
 pub(super) struct Observer {
@@ -43,7 +43,12 @@ impl World<'_> {
         let settings = Settings {
             uid: process.uid.to_string(),
             epoch: process.threads.machine.date() - now,
-            lead: if port.is_some() { 0 } else { 50 * MILLISECOND },
+            // V8.1: the counter of our server follows the fastest clock of the network.
+            lead: if port.is_some() {
+                0
+            } else {
+                50 * MILLISECOND + SKEW_MAX
+            },
             limit: self.setup.limits.window,
             channel_bytes: self.setup.limits.channel_bytes as usize,
             known: port.map(|port| port.known.clone()).unwrap_or_default(),

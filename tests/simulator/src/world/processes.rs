@@ -394,8 +394,14 @@ impl World<'_> {
             if after.messages > before.messages {
                 let channel = CHANNELS[self.ledger.channel_of(message)];
                 let newest = process.inspect(|node| newest_own(node, channel)).flatten();
-                let (id, date) = newest.expect("a message is in the window or among its losses");
-                let is_copy = self.ledger.accept(message, id, date, receipt);
+                let (id, position) =
+                    newest.expect("a message is in the window or among its losses");
+                let is_copy = self.ledger.accept(
+                    message,
+                    id,
+                    [position, process.threads.machine.date()],
+                    receipt,
+                );
                 self.count(Rare::MessageIsSentAgain, is_copy);
             } else if after.link_accepted > before.link_accepted {
                 let id = label.and_then(|label| Id::of_label(&label.payload));
@@ -423,7 +429,7 @@ impl World<'_> {
     }
 }
 
-/// The id and the date of the last message that a node has accepted.
+/// The id and the position of the last message that a node has accepted.
 fn newest_own(node: &Node, channel: &str) -> Option<(Id, u64)> {
     let held = node
         .history(channel)
@@ -432,9 +438,9 @@ fn newest_own(node: &Node, channel: &str) -> Option<(Id, u64)> {
         .losses()
         .filter(|loss| *loss.channel == *channel)
         .map(|loss| (loss.origin, loss.id(), loss.ts));
-    let (_, id, date) = held
+    let (_, id, position) = held
         .chain(lost)
         .filter(|(origin, ..)| *origin == node.uid())
         .max()?;
-    Some((Id::new(id.server, id.number), date))
+    Some((Id::new(id.server, id.number), position))
 }

@@ -4,7 +4,7 @@ use mles_sansio::history::Position;
 use mles_sansio::internal::PageRequest;
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Frame};
-use mles_server::history::contents;
+use mles_server::history::contents::export::export;
 use mles_server::run::stepped::Services;
 
 use super::World;
@@ -59,7 +59,7 @@ impl World<'_> {
         self.ledger.accept(
             message,
             Id::new(published.id.server, published.id.number),
-            published.ts,
+            [published.ts, machine.date()],
             receipt,
         );
         self.count(Rare::PostIsNotStored, !is_stored);
@@ -83,6 +83,7 @@ impl World<'_> {
         key: Key,
         last: usize,
     ) -> Option<usize> {
+        self.invite(key, server);
         let (mut pages, mut next, now) = (Vec::new(), Some(Position::END), self.now());
         let mut ends_with_gap = false;
         while let Some(before) = next {
@@ -124,7 +125,7 @@ impl World<'_> {
                     now,
                     &record.frame.payload,
                     Id::new(id.server, id.number),
-                    record.ts,
+                    [record.ts, record.date()],
                 );
             }
         }
@@ -145,7 +146,7 @@ impl World<'_> {
             },
             now,
         );
-        let exported = contents::export(
+        let exported = export(
             &self.servers[server].machine.file(),
             CHANNELS[channel],
             |entry| {
@@ -155,7 +156,7 @@ impl World<'_> {
                         now,
                         &entry.frame.payload,
                         Id::new(entry.id().server, entry.seq),
-                        entry.ts,
+                        [entry.ts, entry.date()],
                     );
                 }
                 true

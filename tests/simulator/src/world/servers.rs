@@ -8,7 +8,6 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{Retention, Retentions};
 use mles_sansio::{Config, Input, NodeId, PeerId};
-use mles_server::Node;
 use mles_server::history::writer::Next;
 use mles_server::run::stepped::{Services, start};
 
@@ -17,6 +16,7 @@ use super::network::End;
 use super::processes::Process;
 use super::{Detail, World};
 use crate::duties::PEER_KEY;
+use crate::ledger::Invitation;
 use crate::machine::{Clock, Machine, lock};
 use crate::plan::{CHANNELS, EPOCH, GUEST_FROM, Key, ServerSetup, Time, small_replica};
 use crate::threads::{Threads, WriterThread};
@@ -75,13 +75,39 @@ impl World<'_> {
                 vec![channels],
             );
             (rule.may_list, rule.may_moderate) = (true, key == Key::Operator);
-            rule.from = (key == Key::Guest).then_some(EPOCH + GUEST_FROM);
+            match self.ledger.invitation.filter(|_| key == Key::Guest) {
+                Some(Invitation::FromDate) => rule.from = Some(EPOCH + GUEST_FROM),
+                Some(Invitation::Now { counter, .. }) => rule.after = Some(counter),
+                None => {}
+            }
             rule
         };
-        let keys = [Key::Operator, Key::Guest]
+        let keys = [Key::Operator]
             .into_iter()
+            .chain(self.ledger.invitation.map(|_| Key::Guest))
             .chain(self.ledger.revoked_at.is_none().then_some(Key::Revocable));
         Input::SetRules(Arc::new(Rules::new(keys.map(rule).collect())))
+    }
+
+    /// Call it before a key is used on a server. A guest who comes late is invited at that moment.
+    pub(super) fn invite(&mut self, key: Key, server: usize) {
+        if key != Key::Guest || self.ledger.invitation.is_some() {
+            return;
+        }
+        let at = self.now();
+        let process = self.servers[server].process.filter(|_| at > GUEST_FROM / 4);
+        let counter = process.and_then(|process| {
+            let now = self.processes[process].threads.node_time();
+            self.processes[process].inspect(|node| node.counter(now))
+        });
+
+        let now = counter.map(|counter| Invitation::Now {
+            server,
+            at,
+            counter,
+        });
+        self.ledger.invitation = now.or(Some(Invitation::FromDate));
+        (0..self.processes.len()).for_each(|process| self.input(process, self.rules()));
     }
 
     fn config(&self) -> Config {
@@ -118,8 +144,6 @@ impl World<'_> {
             .iter()
             .filter(|process| process.server == server)
             .count();
-        let clock_offset = |world: &Self| world.servers[server].machine.date() - world.now();
-        let first_offset = clock_offset(self);
         let (uid, services) = if setup.is_port {
             (self.start_port(server, generation), None)
         } else {
@@ -136,12 +160,7 @@ impl World<'_> {
         self.tell(Detail::Frames, || {
             format!("Process {index} of server {server} has the id {uid}.")
         });
-        let latest_date = |world: &Self| world.processes[index].inspect(Node::latest_date);
-        let restored = latest_date(self);
         self.input(index, self.rules());
-        // If the clock is set during the start, the first input corrects the dates, whatever it is.
-        let is_unchanged = latest_date(self) >= restored || clock_offset(self) != first_offset;
-        assert!(is_unchanged, "a key has changed the dates"); // V8.3
         self.describe_process(index);
         self.list_peers(index);
     }
@@ -156,7 +175,7 @@ impl World<'_> {
     }
 
     fn start_node(
-        &mut self,
+        &self,
         server: usize,
         generation: usize,
         threads: &Arc<Threads>,
@@ -189,11 +208,6 @@ impl World<'_> {
             )
         });
         let (main, writer, services) = started.expect("a server starts with any disk")?;
-        self.ledger.note_start(server, self.clock.now());
-        if machine.has(|state| state.wrong_clock) {
-            self.ledger
-                .note_start_with_wrong_clock(server, self.clock.now());
-        }
         *lock(&threads.tap) = self.recording.is_some().then(|| Tap {
             actor: server_key(server),
             inbox: services.inbox().clone(),

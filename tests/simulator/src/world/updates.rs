@@ -137,7 +137,9 @@ impl World<'_> {
         });
         // A clock that is ahead lets a message expire for every newcomer, even if it stays in the window.
         let step = update.step;
-        let may_have_expired = self.ledger.may_expire_early(step.target, step.channel);
+        let may_have_expired =
+            self.ledger
+                .may_expire_early(step.target, step.channel, step.at..=self.now());
         let is_owed =
             is_in_window == Some(true) && !may_have_expired && self.pipes[pipe ^ 1].is_idle();
         if is_owed && !has_message {

@@ -42,6 +42,7 @@ impl World<'_> {
         self.end_watch(index);
         self.watchers[index].is_used = true;
         let Watcher { setup, reader, .. } = self.watchers[index];
+        self.invite(setup.key, setup.server);
         let position = self.watchers[index].position.clone();
         let header = self.request(setup.server, |services, channels| {
             if setup.kind == Kind::Poller {
@@ -114,12 +115,13 @@ impl World<'_> {
             let id = text("at")
                 .and_then(|id| Id::parse(&id))
                 .expect("a message has an id");
+            let date = envelope["ts"].as_u64().expect("a message has a date");
             self.ledger.deliver(
                 watcher.reader,
                 now,
                 payload,
                 id,
-                envelope["ts"].as_u64().expect("a message has a date"),
+                [envelope["position"].as_u64().unwrap_or(date), date],
             );
         }
     }

@@ -36,7 +36,7 @@
 //! therefore still in the future. The ids are those that the sender got.
 //!
 //! No key may read a message from before the true time of its `from=`. Version 0.6.0 also hides
-//! some later messages, because it can't tell their true time (V8.3):
+//! some later messages, because it can't tell their true time:
 //!
 //! | key | must never read | is also hidden |
 //! |---|---|---|
@@ -54,7 +54,7 @@ use mles_sansio::history::Loss;
 use mles_sansio::{Config, EntryId, Frame};
 use serde_json::Value;
 
-use crate::http::{request, status, texts};
+use crate::http::{status, texts};
 use crate::machine::{Machine, read_sample, sample};
 
 black_box::suite! {
@@ -91,7 +91,7 @@ const DOUBTED: [Message; 5] = [
     ("five", "ef1872aa406e.1", "2026-03-31T10:24:00.000001Z"),
 ];
 
-/// The correction has moved `five` to 10:40, and `three` and `four` by the same amount (S2.5).
+/// The correction has moved `five` to 10:40, and `three` and `four` by the same amount.
 const CORRECTED: [Message; 7] = [
     DOUBTED[0],
     DOUBTED[1],
@@ -302,32 +302,31 @@ fn messages_from_the_future_keep_their_ids_dates_and_order(binary: &Binary) {
     Family::start(binary, "ahead").assert_messages(&AHEAD);
 }
 
-/// A server that doubts its clock may refuse a request instead of hiding messages (V6.1).
+/// The clock of run 2 has also written the `from=` of Erin.
 fn messages_from_the_future_stay_hidden_from_later_keys(binary: &Binary) {
-    let assert_hidden = |family: &Family| {
-        family.assert_readers(&[("bob", "two three four five")]);
-        for who in ["carol", "erin"] {
-            for path in [PAGE, REPLAY] {
-                let key = key_of(&family.machine, who);
-                let response = request(&family.server, &format!("GET {path}"), &key, "");
-                let text = response.text();
-                assert!([200, 503].contains(&response.status), "{who}: {text}");
-                assert!(!text.contains("\"payload\""), "{who}: {text}");
-            }
-        }
-    };
+    let readers = [
+        ("bob", "two three four five new"),
+        ("carol", "new"),
+        ("erin", ""),
+    ];
     let family = Family::start(binary, "ahead");
-    assert_hidden(&family);
-    assert_hidden(&family.restart());
+    family.send("new");
+    family.assert_readers(&readers);
+    family.restart().assert_readers(&readers);
 }
 
 fn a_key_from_now_reads_only_new_messages(binary: &Binary) {
-    for folder in ["doubted", "corrected"] {
+    for folder in ["doubted", "corrected", "ahead"] {
         let machine = machine_with(binary, folder);
-        machine.output("invite fred -c family --from now --keys $DATA/keys --url example.org");
+        let options = "-c family --from now --keys $DATA/keys --url example.org";
+        machine.output(&format!("invite fred {options}"));
         let family = Family::on(machine);
         family.send("new");
         family.assert_readers(&[("fred", "new")]);
+
+        family.machine.output(&format!("invite gina {options}"));
+        family.send("later");
+        family.assert_readers(&[("gina", "later")]);
     }
 }
 

@@ -53,12 +53,15 @@ impl Requests {
             history::parse_report(&channel(topic)?, count, &body)
         } else {
             let (channel, entry) = (channel(topic)?, entry::parse(body)?);
-            let sent = std::mem::take(&mut self.sent).remove(&entry.id());
+            let (sent, date) = std::mem::take(&mut self.sent)
+                .remove(&entry.id())
+                .unwrap_or_default();
             Some(Event::Published {
                 channel,
                 count,
                 entry,
                 sent,
+                date,
             })
         }
     }

@@ -142,6 +142,7 @@ impl Peer {
                 origin: self.id,
                 seq: self.seq,
                 ts: self.seq,
+                date: None,
             })
             .compose(),
         );

@@ -13,7 +13,7 @@ use super::model;
 use super::process::{Engine, LIMITS, soon};
 use crate::backbone::connection::Connection;
 use crate::backbone::greeting::greet;
-use crate::backbone::requests::{ADD, AHEAD_MAX, Requests};
+use crate::backbone::requests::{ADD, Requests};
 use crate::backbone::resp::Value;
 
 /// A database of a real engine.
@@ -80,6 +80,7 @@ impl Real {
                 entry,
                 announces,
                 sent,
+                date: None,
             };
             self.requests.send(&action, &mut self.connection.output);
         }
@@ -332,46 +333,34 @@ fn a_deletion_leaves_the_other_keys_in_order() {
     assert!(engine.command(&["TTL", "{mles:room}:log"]).number() > 0);
 }
 
-/// S2.5: all dates that are too far ahead become earlier by the same time, but not before a right one.
+/// G2.11
 #[test]
 #[ignore = "needs redis-server: run by .ci/run"]
-fn dates_of_a_wrong_clock_are_corrected() {
+fn the_shared_counter_never_goes_back() {
+    let engine = Engine::start(&[]);
+    let (mut real, _) = channel(&engine);
+    for (shared, highest) in [(9, 9), (10, 10), (2, 10)] {
+        let answer = real.ask(&Action::ShareCounter(shared));
+        assert!(matches!(answer, Some(Event::Counter(it)) if it == highest));
+    }
+}
+
+/// G2.11
+#[test]
+#[ignore = "needs redis-server: run by .ci/run"]
+fn an_entry_keeps_its_date() {
     let engine = Engine::start(&[]);
     let (mut real, room) = channel(&engine);
-    let now = 100 * AHEAD_MAX;
-    let dated = |seq, ts| Entry { ts, ..entry(seq) };
-    let dates = [
-        now - 9,
-        now + AHEAD_MAX,
-        now + 3 * AHEAD_MAX,
-        now + 9 * AHEAD_MAX,
-    ];
-    for (seq, ts) in (1..).zip(dates) {
-        real.add(&room, &dated(seq, ts), seq == 4);
-    }
-    let correct = |real: &mut Real| {
-        let out = &mut real.connection.output;
-        real.requests.correct_dates(&room, now, out);
-        real.answer();
-    };
-    real.report(&Loss::new(room.clone(), NodeId(2), 1, dates[3]));
-    correct(&mut real);
-    let losses = real.losses(&room);
-    assert_eq!((losses.recorded[0].ts, losses.untracked), (now, vec![]));
+    let date = std::num::NonZeroU64::new(17);
+    let (channel, announces, sent) = (room.clone(), false, None);
+    real.ask(&Action::Add {
+        channel,
+        entry: entry(1),
+        announces,
+        sent,
+        date,
+    });
     let snapshot = real.read(&room, &[]);
-    let corrected = [now - 9, now + AHEAD_MAX, now + AHEAD_MAX, now + AHEAD_MAX];
-    let expected = (1..).zip(corrected).map(|(seq, ts)| dated(seq, ts));
-    assert_eq!(snapshot.entries, expected.collect::<Vec<_>>());
-    // The servers notice it, but only once.
-    assert_eq!(snapshot.count, 5);
-    correct(&mut real);
-    assert_eq!(real.count(&room), 5);
-    // J3.6: the announcement is known by its new date.
-    real.add(&room, &dated(5, now + AHEAD_MAX), true);
-    let seqs = real
-        .read(&room, &[])
-        .entries
-        .into_iter()
-        .map(|entry| entry.seq);
-    assert_eq!(seqs.collect::<Vec<_>>(), [1, 2, 3, 5]);
+    assert_eq!(snapshot.entries, [entry(1)]);
+    assert_eq!(snapshot.dates.get(&entry(1).id()), date.as_ref());
 }

@@ -1,13 +1,10 @@
-//! What a transaction stores: messages, losses, deletions and corrections of dates.
+//! What a transaction stores: messages, losses and deletions.
 
 use std::collections::{BTreeMap, HashMap};
 
-use mles_sansio::history::{Deletion, IdRange, Loss, TrustedTime};
+use mles_sansio::history::{Deletion, IdRange, Loss};
 use mles_sansio::silence::Watch;
-use mles_sansio::{DateCorrection, Name, NodeId, Record, header};
-
-/// In microseconds.
-pub(crate) const HOUR: u64 = 60 * 60 * 1_000_000;
+use mles_sansio::{Name, NodeId, Record, header};
 
 /// Limit on the losses that wait for the file. The windows of the default settings have fewer.
 const LOSSES_MAX: usize = 1 << 18;
@@ -34,8 +31,6 @@ impl Stored {
 /// Changes that a list of the window cannot repeat. The writer keeps them until they are committed.
 #[derive(Debug, Default)]
 pub(crate) struct Changes {
-    /// New dates for entries that the writer has taken before.
-    pub(crate) corrections: Vec<DateCorrection>,
     pub(crate) deletions: Vec<Deletion>,
     /// Those of the deletions that have come from other servers.
     pub(crate) deleted_by_peers: Vec<(Name, IdRange)>,
@@ -45,14 +40,13 @@ pub(crate) struct Changes {
     pub(crate) holes: Vec<Loss>,
     /// The new states of silence alarms. `None` ends a watch.
     pub(crate) watches: HashMap<Name, Option<Watch>>,
-    pub(crate) time: Option<TrustedTime>,
     /// Whether the messages are behind keys from now on.
     pub(crate) closes_file: bool,
 }
 
 impl Changes {
     pub(crate) fn concerns_archive(&self) -> bool {
-        !self.holes.is_empty() || !self.corrections.is_empty()
+        !self.holes.is_empty()
     }
 
     pub(crate) fn add_loss(&mut self, channel: Name, origin: NodeId, newest: (u64, u64)) {
@@ -68,9 +62,7 @@ impl Changes {
     }
 
     pub(crate) fn append(&mut self, later: Self) {
-        self.add_corrections(&later.corrections);
         self.closes_file |= later.closes_file;
-        self.time = later.time.or(self.time);
         self.deletions.extend(later.deletions);
         self.deleted_by_peers.extend(later.deleted_by_peers);
         self.holes.extend(later.holes);
@@ -80,24 +72,9 @@ impl Changes {
         }
     }
 
-    /// Also corrects the losses and holes that precede the corrections.
-    pub(crate) fn add_corrections(&mut self, corrections: &[DateCorrection]) {
-        for correction in corrections {
-            for ((channel, _), (_, ts)) in &mut self.losses {
-                correct(correction, channel, ts);
-            }
-            for hole in &mut self.holes {
-                correct(correction, &hole.channel, &mut hole.ts);
-            }
-        }
-        self.corrections.extend_from_slice(corrections);
-    }
-
     pub(crate) fn is_empty(&self) -> bool {
-        let has_lists = !self.corrections.is_empty() || !self.deletions.is_empty();
-        !has_lists
+        self.deletions.is_empty()
             && !self.closes_file
-            && self.time.is_none()
             && self.losses.is_empty()
             && self.holes.is_empty()
             && self.watches.is_empty()
@@ -123,28 +100,7 @@ pub(crate) struct Turn {
 }
 
 impl Turn {
-    pub(crate) fn correct_dates(&mut self, correction: &DateCorrection) {
-        for stored in &mut self.messages {
-            correct(correction, &stored.channel, &mut stored.record.entry.ts);
-        }
-        for Missed { last, .. } in &mut self.missed {
-            correct(correction, &last.channel, &mut last.ts);
-        }
-    }
-
     pub(crate) fn has_hole(&self) -> bool {
         !self.missed.is_empty() || self.has_unknown_hole
-    }
-}
-
-/// Whether a correction concerns a channel.
-pub(crate) fn applies(correction: &DateCorrection, channel: &str) -> bool {
-    correction.scope.contains(channel)
-}
-
-/// Corrects a date of a channel that has not reached the file yet.
-pub(crate) fn correct(correction: &DateCorrection, channel: &str, ts: &mut u64) {
-    if applies(correction, channel) {
-        *ts = correction.apply(*ts);
     }
 }

@@ -4,6 +4,7 @@ use std::fs::Metadata;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
 use mles_common::io::file::with_suffix;
 
@@ -91,4 +92,11 @@ pub(crate) fn explain(path: &Path, error: &io::Error) -> String {
     } else {
         error.to_string()
     }
+}
+
+/// Creates or updates a loss mark. Its modification time is a position.
+pub(crate) fn write_mark(mark: &Path, position: u64) -> io::Result<()> {
+    let time = UNIX_EPOCH + Duration::from_micros(position);
+    let _ = std::fs::File::create(mark)?.set_modified(time); // The mark counts even without its time.
+    Ok(())
 }

@@ -1,6 +1,6 @@
 //! What a node is made of, besides its stored state.
 
-use mles_sansio::history::{Restored, StoredState, StoredTime};
+use mles_sansio::history::{Restored, StoredState};
 use mles_sansio::{Config, Name, Now, Record, Seed};
 
 use super::platform::Machine;
@@ -17,26 +17,17 @@ impl NodeSetup {
     pub(crate) fn restore(
         &self,
         machine: &Machine,
-        mut stored: StoredState,
+        stored: StoredState,
         read_messages: impl FnOnce(&mut dyn FnMut(Name, Record)),
     ) -> (Node, Restored) {
         let now = start_time(machine);
-        stored.time.get_or_insert_default();
         Node::restore(self.config.clone(), &self.seed, now, stored, read_messages)
     }
 
     /// A node for a server without a history file.
     pub(crate) fn without_file(&self) -> Node {
-        // Without stored messages, nothing speaks against the clock.
-        let time = StoredTime {
-            trusted: Some(mles_sansio::history::TrustedTime::at(0)),
-            newest: 0,
-        };
-        let stored = StoredState {
-            time: Some(time),
-            ..StoredState::default()
-        };
-        self.restore(&Machine::default(), stored, |_| ()).0
+        self.restore(&Machine::default(), StoredState::default(), |_| ())
+            .0
     }
 }
 

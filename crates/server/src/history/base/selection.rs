@@ -21,10 +21,11 @@ pub(crate) struct Filter {
     pub(crate) id: Option<EntryId>,
     /// Also selects the edits of the message `id` by this sender, which contain its text.
     pub(crate) editor: Option<Name>,
-    /// The earliest and the latest time, in microseconds since 1970.
+    /// The earliest date, in microseconds since 1970.
     pub(crate) since: Option<u64>,
+    /// The highest position.
     pub(crate) until: Option<u64>,
-    /// The operator's own limit. Messages of exactly this time stay.
+    /// Messages of exactly this date stay.
     pub(crate) before: Option<u64>,
     /// Also selects the joins in the file.
     pub(crate) includes_joins: bool,
@@ -43,14 +44,10 @@ impl Filter {
         self.before == Some(0)
     }
 
-    /// The latest time that it selects.
+    /// The latest date that it selects.
     pub(crate) fn latest(&self) -> u64 {
-        let before = self.before.map(|before| before.saturating_sub(1));
-        before
-            .into_iter()
-            .chain(self.until)
-            .min()
-            .unwrap_or(u64::MAX)
+        self.before
+            .map_or(u64::MAX, |before| before.saturating_sub(1))
     }
 
     pub(crate) fn matches(&self, it: &Candidate<'_>) -> bool {
@@ -66,7 +63,8 @@ impl Filter {
                         .as_ref()
                         .is_some_and(|editor| it.is_edit(id, editor))
             })
-            && (self.since.unwrap_or(0)..=self.latest()).contains(&it.ts)
+            && (self.since.unwrap_or(0)..=self.latest()).contains(&it.date)
+            && self.until.is_none_or(|until| it.ts <= until)
     }
 
     /// Whether it selects all messages of a channel up to some time.
@@ -84,7 +82,7 @@ pub(crate) struct Count {
     pub(crate) names: Vec<String>,
     /// Senders of messages that may belong to [`Filter::who`], but have no label here.
     pub(crate) unlabelled: Vec<String>,
-    /// The time of the newest one. As [`Filter::until`], it keeps later messages out of a confirmed deletion.
+    /// The position of the newest one. As [`Filter::until`], it keeps later messages out of a confirmed deletion.
     pub(crate) newest: u64,
 }
 
@@ -94,6 +92,7 @@ pub(crate) struct Candidate<'a> {
     pub(crate) channel: &'a Name,
     pub(crate) id: EntryId,
     pub(crate) ts: u64,
+    pub(crate) date: u64,
     pub(crate) uid: &'a str,
     pub(crate) who: Option<&'a str>,
     pub(crate) sent: Option<Sent>,
@@ -107,6 +106,7 @@ impl<'a> Candidate<'a> {
             channel,
             id: record.id(),
             ts: record.ts,
+            date: record.date(),
             uid: &record.uid,
             who,
             sent: record.sent,
@@ -141,8 +141,6 @@ pub(crate) struct Selection {
     unlabelled: BTreeSet<String>,
     /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
     spared: BTreeMap<(Name, u64), u64>,
-    /// Whether messages were left out, because the file may lack a correction of their dates.
-    pub(crate) has_doubtful_dates: bool,
 }
 
 impl Selection {

@@ -10,8 +10,6 @@ use mles_common::io::thread::lock;
 #[derive(Debug)]
 pub(crate) enum Unavailable {
     Busy,
-    /// The file is intact, but the reader's key has a *from* time (V8.3).
-    ClockInDoubt,
     Failed(String),
 }
 
@@ -31,7 +29,6 @@ impl fmt::Display for Unavailable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Busy => f.write_str("too many requests are waiting for it"),
-            Self::ClockInDoubt => f.write_str("its dates are ahead of the clock"),
             Self::Failed(why) => f.write_str(why),
         }
     }

@@ -11,7 +11,7 @@ use rusqlite::Connection;
 
 use crate::history::base::location::folder_of;
 use crate::history::file::archive::read::Channel;
-use crate::history::file::tables::kept::{self, has_archive};
+use crate::history::file::tables::kept;
 use crate::history::file::trouble::Trouble;
 
 /// A channel in the file.
@@ -27,18 +27,10 @@ pub struct ChannelSummary {
     pub latest: u64,
 }
 
-/// The id of a channel in the archive, if the file has one.
-pub(super) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
-    match has_archive(connection)? {
-        true => kept::channel_id(connection, name),
-        false => Ok(None),
-    }
-}
-
 /// A row of the window's table.
 struct WindowRow {
     id: EntryId,
-    ts: u64,
+    date: u64,
     bytes: u64,
 }
 
@@ -46,13 +38,13 @@ fn for_window_rows(
     connection: &Connection,
     mut visit: impl FnMut(&str, WindowRow) -> Result<(), Trouble>,
 ) -> Result<(), Trouble> {
-    let select = "SELECT name, origin, seq, ts, octet_length(payload) \
+    let select = "SELECT name, origin, seq, ifnull(date, ts), octet_length(payload) \
                   FROM entry JOIN channel ON channel.id = entry.channel";
     let mut select = connection.prepare(select)?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {
         let number = |column| row.get::<_, i64>(column).map(|value| value as u64);
-        if let (Ok(name), Ok(origin), Ok(seq), Ok(ts), Ok(bytes)) = (
+        if let (Ok(name), Ok(origin), Ok(seq), Ok(date), Ok(bytes)) = (
             row.get_ref(0)?.as_str(),
             row.get(1),
             number(2),
@@ -60,7 +52,7 @@ fn for_window_rows(
             number(4),
         ) {
             let id = EntryId::new(NodeId(u128::from_be_bytes(origin)), seq);
-            visit(name, WindowRow { id, ts, bytes })?;
+            visit(name, WindowRow { id, date, bytes })?;
         }
     }
     Ok(())
@@ -95,13 +87,10 @@ pub(super) fn list(connection: &Connection, path: &Path) -> Result<Vec<ChannelSu
     };
     // To group these rows, SQLite would sort them with their payloads.
     for_window_rows(connection, |name, row| {
-        add(name.to_owned(), 1, row.bytes, row.ts);
+        add(name.to_owned(), 1, row.bytes, row.date);
         Ok(())
     })?;
-    if !has_archive(connection)? {
-        return Ok(all.into_values().collect());
-    }
-    let select = "SELECT name, count(*), sum(octet_length(payload) + ifnull(size * has_file, 0)), max(ts) \
+    let select = "SELECT name, count(*), sum(octet_length(payload) + ifnull(size * has_file, 0)), max(ifnull(date, ts)) \
                   FROM archived JOIN kept ON kept.id = archived.channel GROUP BY archived.channel";
     let mut select = connection.prepare(select)?;
     let mut rows = select.query([])?;
@@ -146,7 +135,7 @@ impl<'a> Export<'a> {
         Ok(Self {
             connection,
             folder: folder_of(path),
-            channel: channel_id(connection, channel)?.map(|_| channel),
+            channel: kept::channel_id(connection, channel)?.map(|_| channel),
             part: VecDeque::new(),
             next: Position::before_time(0),
             missing: 0,

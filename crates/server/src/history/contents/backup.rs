@@ -17,7 +17,6 @@ use crate::base::user::User;
 use crate::history::base::location::{directory_of, folder_of, log_of};
 use crate::history::base::progress::OnProgress;
 use crate::history::file::sql::number;
-use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 
 /// See [`super::back_up`]. Returns warnings about what the original has lost.
@@ -72,7 +71,6 @@ fn require_payloads(path: &Path) -> Result<(), Trouble> {
     let original = open(path)?;
     let folder = folder_of(path);
     if !folder.try_exists()?
-        && has_archive(&original)?
         && number(
             &original,
             "SELECT count(*) FROM archived WHERE has_file = 1",

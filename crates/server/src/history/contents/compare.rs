@@ -9,7 +9,6 @@ use super::source::open;
 use crate::history::base::location::folder_of;
 use crate::history::base::selection::{Candidate, Filter};
 use crate::history::file::select::{select_from_archive, select_from_window};
-use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 
 const FIND_ARCHIVED: &str = "SELECT 1 FROM archived \
@@ -25,13 +24,11 @@ pub fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
 
     let new_file = open(new)?;
     let _transaction = new_file.unchecked_transaction()?;
-    let find = has_archive(&new_file)?.then(|| new_file.prepare(FIND_ARCHIVED));
-    let mut find = find.transpose()?;
+    let mut find = new_file.prepare(FIND_ARCHIVED)?;
     // A message that can't be looked up counts as lacking, so that the operator keeps `old`.
     let mut is_lacking = |Candidate { channel, id, .. }: Candidate<'_>| {
         let key = (&**channel, id.server as i64, id.number as i64);
-        let found = find.as_mut().map(|find| find.exists(key));
-        !matches!(found, Some(Ok(true))) && !deleted.contains(channel, id)
+        find.exists(key) != Ok(true) && !deleted.contains(channel, id)
     };
 
     let all = Filter::default();
@@ -45,12 +42,11 @@ pub fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
         let is_unseen = in_windows.insert((message.channel.clone(), message.id));
         count += u64::from(is_unseen && is_lacking(message));
     })?;
-    if has_archive(&old_file)? {
-        select_from_archive(&old_file, &folder_of(old), &all, &mut |message| {
-            let is_unseen = !in_windows.contains(&(message.channel.clone(), message.id));
-            count += u64::from(is_unseen && is_lacking(message));
-        })?;
-    }
+
+    select_from_archive(&old_file, &folder_of(old), &all, &mut |message| {
+        let is_unseen = !in_windows.contains(&(message.channel.clone(), message.id));
+        count += u64::from(is_unseen && is_lacking(message));
+    })?;
     Ok(count)
 }
 
@@ -63,7 +59,7 @@ mod tests {
     use rusqlite::Connection;
 
     use super::*;
-    use crate::history::file::{archive, tables};
+    use crate::history::file::schema;
 
     struct HistoryFile {
         path: PathBuf,
@@ -74,8 +70,7 @@ mod tests {
         /// The channels get their ids in this order.
         fn new(path: PathBuf, channels: [&str; 2]) -> Self {
             let connection = Connection::open(&path).unwrap();
-            tables::create_tables(&connection).unwrap();
-            archive::create_tables(&connection).unwrap();
+            schema::migrate(&connection, 0).unwrap();
             for name in channels {
                 let add = "INSERT INTO channel (name) VALUES (?)";
                 connection.execute(add, [name]).unwrap();
@@ -155,7 +150,7 @@ mod tests {
         old.add_to_window("club", 1, &[3]);
         old.add_to_archive("home", 1, &[2, 3]);
         let deletion = Deletion::new("club".into(), IdRange::new(1, 2, 3), 1);
-        tables::deletions::record(&new.connection, &[deletion]).unwrap();
+        crate::history::file::tables::deletions::record(&new.connection, &[deletion]).unwrap();
 
         // Message 1 of `club`, and both messages of `home`.
         assert_eq!(count_lacking(&old.path, &new.path).unwrap(), 3);

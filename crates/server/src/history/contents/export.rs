@@ -11,7 +11,7 @@ use rusqlite::OptionalExtension;
 use super::archived;
 use super::source::{check_log, find, open, with_path};
 use crate::history::file::purge;
-use crate::history::file::tables::window::{record, sent_column};
+use crate::history::file::tables::window::{COLUMNS, record};
 
 /// Passes the messages of a channel to `show`, in their order, until it returns false.
 ///
@@ -27,7 +27,7 @@ pub fn export(
     let id = find(&connection, path, channel)?;
     with_path(path, || {
         let deleted = purge::ranges(&connection, channel)?;
-        // After a wrong clock, the window's table and the archive can have different dates for a message.
+        // After a wrong clock, Mles 0.6.0 could give the window's table and the archive different dates for a message.
         let in_window = archived::window_ids(&connection, channel)?;
         let mut shown = HashSet::new();
         let mut recent = RecentlySent::default();
@@ -44,10 +44,7 @@ pub fn export(
         let mut select = connection.prepare(ids)?;
         let ids = select.query_map([id], |row| row.get(0))?;
         let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;
-        let sent = sent_column(&connection)?;
-        let entries = format!(
-            "SELECT channel, origin, seq, ts, uid, payload, {sent} FROM entry WHERE id = ?"
-        );
+        let entries = format!("SELECT {COLUMNS} FROM entry WHERE id = ?");
         let mut select = connection.prepare(&entries)?;
         let mut uids = HashSet::new();
         let mut older = archived::Export::new(&connection, path, channel)?;

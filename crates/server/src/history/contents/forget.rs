@@ -7,18 +7,18 @@ use std::time::Duration;
 use mles_sansio::history::{Deletion, IdRange};
 use rusqlite::{Connection, TransactionBehavior, params};
 
-use super::archived;
 use super::source::{check_log, find, with_path};
 use crate::history::base::location::{folder_of, identity};
 use crate::history::base::platform::Machine;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
 use crate::history::base::selection::{Filter, Selection};
-use crate::history::file::connection::{connect, has_tables};
+use crate::history::file::connection::connect;
 use crate::history::file::lock::Lock;
 use crate::history::file::payloads::{self, locate};
 use crate::history::file::purge::{self, Purge};
+use crate::history::file::schema;
 use crate::history::file::select::select;
-use crate::history::file::tables::create_tables;
+use crate::history::file::tables::kept;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::vacuum;
 
@@ -41,7 +41,7 @@ const SERVER_TURN: Duration = Duration::from_millis(110);
 pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Forgotten, String> {
     let server_runs = Lock::is_taken(path);
     let opened = identity(path.metadata());
-    let connection = with_path(path, || open(path))?;
+    let connection = with_path(path, || open(path, server_runs))?;
     find(&connection, path, channel)?;
     let job = Job {
         connection,
@@ -73,15 +73,19 @@ pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Fo
     })
 }
 
-fn open(path: &Path) -> Result<Connection, Trouble> {
+fn open(path: &Path, server_runs: bool) -> Result<Connection, Trouble> {
     check_log(path)?;
     let mut connection = connect(path)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     // A transaction that begins with a read fails at once if the server writes meanwhile.
     connection.set_transaction_behavior(TransactionBehavior::Immediate);
-    has_tables(&connection)?;
+    if server_runs && !schema::is_current(&connection)? {
+        let why = "a server of an earlier version uses it; restart that server";
+        return Err(Trouble::Passing(why.to_owned()));
+    }
     // The deletion has to be on the disk before the files of its payloads go.
     connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")?;
+    schema::migrate(&connection, Machine::default().unix())?;
     Ok(connection)
 }
 
@@ -98,7 +102,6 @@ impl Job<'_> {
     fn delete(&self) -> Result<(u64, Purge), Trouble> {
         let connection = &self.connection;
         let transaction = connection.unchecked_transaction()?;
-        create_tables(connection)?;
         let until = self
             .server_runs
             .then(|| self.stop_server_writes())
@@ -126,7 +129,7 @@ impl Job<'_> {
         let mut purge = Purge::open(connection, self.path, &self.machine)?;
         purge.begin(connection, &deletions, &Default::default())?;
         connection.execute("DELETE FROM lost WHERE channel = ?", [self.channel])?;
-        if let Some(kept) = archived::channel_id(connection, self.channel)? {
+        if let Some(kept) = kept::channel_id(connection, self.channel)? {
             connection.execute("DELETE FROM hole WHERE channel = ?", [kept])?;
         }
         transaction.commit()?;
@@ -135,7 +138,7 @@ impl Job<'_> {
 
     /// The channel loses its holes, so only tombstones can keep a peer from supplying its expired messages again.
     fn expired(&self) -> Result<Vec<Deletion>, Trouble> {
-        let Some(kept) = archived::channel_id(&self.connection, self.channel)? else {
+        let Some(kept) = kept::channel_id(&self.connection, self.channel)? else {
             return Ok(Vec::new());
         };
         let mut select = self
@@ -158,7 +161,7 @@ impl Job<'_> {
         let select = "SELECT ifnull(max(ts), 0) FROM entry WHERE channel = (SELECT id FROM channel WHERE name = ?)";
         let in_window = connection.query_row(select, [self.channel], |row| row.get(0))?;
         let mut until = (self.machine.unix() as i64).max(in_window);
-        if let Some(kept) = archived::channel_id(connection, self.channel)? {
+        if let Some(kept) = kept::channel_id(connection, self.channel)? {
             let select = "SELECT ifnull(max(ts), 0) FROM archived WHERE channel = ?";
             until = until.max(connection.query_row(select, [kept], |row| row.get(0))?);
         }
@@ -204,7 +207,7 @@ impl Job<'_> {
         let connection = &self.connection;
         let delete = "DELETE FROM channel WHERE name = ? AND NOT EXISTS (SELECT 1 FROM entry WHERE channel = channel.id)";
         connection.execute(delete, [self.channel])?;
-        if let Some(kept) = archived::channel_id(connection, self.channel)? {
+        if let Some(kept) = kept::channel_id(connection, self.channel)? {
             let delete = "DELETE FROM kept WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM archived WHERE channel = ?1) \
                           AND NOT EXISTS (SELECT 1 FROM hole WHERE channel = ?1)";
             if connection.execute(delete, [kept])? > 0 {

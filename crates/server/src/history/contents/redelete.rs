@@ -16,9 +16,8 @@ use crate::history::file::connection::connect;
 use crate::history::file::payloads::{locate, sync_removals};
 use crate::history::file::purge::Purge;
 use crate::history::file::salvage::check::check_tombstones;
-use crate::history::file::tables::create_tables;
+use crate::history::file::schema;
 use crate::history::file::tables::deletions::read_deletions;
-use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::wal;
 
@@ -32,9 +31,6 @@ pub fn read(path: &Path, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
 
 /// Tombstones outlast the records of deletions.
 fn read_tombstones(connection: &Connection, found: &mut Vec<Deletion>) -> Result<(), Trouble> {
-    if !connection.table_exists(None, "tombstone")? {
-        return Ok(());
-    }
     let mut select = connection.prepare("SELECT DISTINCT channel FROM tombstone")?;
     for channel in select.query_map([], |row| row.get(0))? {
         let channel: String = channel?;
@@ -58,7 +54,7 @@ fn read_tombstones(connection: &Connection, found: &mut Vec<Deletion>) -> Result
 pub fn apply(path: &Path, deletions: &[Deletion], retentions: &Retentions) -> Result<u64, Trouble> {
     let connection = connect(path)?;
     connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")?;
-    create_tables(&connection)?;
+    schema::migrate(&connection, Machine::default().unix())?;
     let transaction = connection.unchecked_transaction()?;
     let mut purge = Purge::open(&connection, path, &Machine::default())?;
     let mut count = 0;
@@ -86,9 +82,7 @@ fn contains(
         server: range.server,
         number: range.low,
     };
-    if has_archive(connection)?
-        && let Some(tombstone) = tombstones::find(connection, channel, first)?
-    {
+    if let Some(tombstone) = tombstones::find(connection, channel, first)? {
         return Ok(tombstone.range.high >= range.high);
     }
     let select = "SELECT 1 FROM deletion WHERE channel = ? AND server = ? AND low = ? AND high = ?";

@@ -17,14 +17,15 @@ use rusqlite::{Connection, Row, params};
 use super::redelete;
 use super::source::open;
 use crate::history::base::location::folder_of;
+use crate::history::base::platform::Machine;
+use crate::history::file::checksum;
 use crate::history::file::connection::connect;
 use crate::history::file::payloads::{FileId, INLINE_MAX, locate};
+use crate::history::file::schema;
 use crate::history::file::sql::payload_value;
-use crate::history::file::tables::kept::has_archive;
+use crate::history::file::tables::deletions;
 use crate::history::file::tables::window::stored;
-use crate::history::file::tables::{create_tables, deletions};
 use crate::history::file::trouble::Trouble;
-use crate::history::file::{archive, checksum};
 
 /// A text can end with one of these, an id and a bracket (`spec/chat.md`).
 const REFERENCES: [&str; 4] = ["(replies to", "(corrects", "(takes back", "(reacts to"];
@@ -37,7 +38,7 @@ pub fn apply(path: &Path, deletions: &[Deletion], mut used: UsedIds) -> Result<u
     redelete::read(path, &mut own)?;
     let connection = connect(path)?;
     connection.execute_batch("PRAGMA synchronous = FULL; PRAGMA temp_store = MEMORY")?;
-    create_tables(&connection)?;
+    schema::migrate(&connection, Machine::default().unix())?;
     let transaction = connection.unchecked_transaction()?;
     let mut revival = Revival {
         connection: &connection,
@@ -49,10 +50,7 @@ pub fn apply(path: &Path, deletions: &[Deletion], mut used: UsedIds) -> Result<u
         count: 0,
     };
     revival.move_window()?;
-    if has_archive(&connection)? {
-        archive::create_tables(&connection)?;
-        revival.move_archive()?;
-    }
+    revival.move_archive()?;
     if revival.count > 0 {
         // A feed's cursor may be past the revived messages, so the feed needs a gap notice (Z3.6).
         connection.execute(
@@ -259,9 +257,6 @@ impl UsedIds {
         }
         for loss in deletions::read_losses(&connection)? {
             self.insert(&loss.channel, loss.id());
-        }
-        if !has_archive(&connection)? {
-            return Ok(());
         }
         let mut select = connection.prepare("SELECT seq FROM archived WHERE channel = (SELECT id FROM kept WHERE name = ?) AND server = ?")?;
         for (name, mut server) in DeletedIds::new(deletions).0.into_keys() {

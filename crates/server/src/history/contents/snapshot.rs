@@ -22,6 +22,7 @@ use crate::history::file::connection::connect;
 use crate::history::file::payload_file::{Flaw, PayloadFile, Verdict};
 use crate::history::file::payloads::{locate, unless_missing};
 use crate::history::file::salvage::Replacement;
+use crate::history::file::schema;
 use crate::history::file::sql::{PAGE_SIZE, number};
 use crate::history::file::tables::kept::has_archive;
 use crate::history::file::trouble::Trouble;
@@ -208,10 +209,9 @@ impl Snapshot<'_> {
     fn complete(&self, original: Option<&Connection>) -> Result<Copied, Trouble> {
         let copy = connect(Path::new(&self.uri_of_copy()))?;
         copy.execute_batch("PRAGMA temp_store = MEMORY")?;
+        schema::migrate(&copy, Machine::default().unix())?;
         // The server continues after its backup, so feeds need a gap notice after a restore (Z3.6).
-        if copy.table_exists(None, "arrival")? {
-            copy.execute("UPDATE arrival SET last_entry = NULL", [])?;
-        }
+        copy.execute("UPDATE arrival SET last_entry = NULL", [])?;
         let mut copied = Copied::default();
         if has_archive(&copy)? {
             let transaction = copy.unchecked_transaction()?;

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use rusqlite::{Connection, OptionalExtension};
 
-use super::archived;
 use crate::history::file::connection::open_to_read;
+use crate::history::file::tables::kept;
 use crate::history::file::trouble::Trouble;
 use crate::history::file::wal;
 
@@ -34,7 +34,7 @@ pub(super) fn find(
     let select = "SELECT id FROM channel WHERE name = ?";
     let id = connection.query_row(select, [channel], |row| row.get(0));
     let id = with_path(path, || Ok(id.optional()?))?;
-    if id.is_some() || with_path(path, || archived::channel_id(connection, channel))?.is_some() {
+    if id.is_some() || with_path(path, || kept::channel_id(connection, channel))?.is_some() {
         return Ok(id);
     }
     let path = path.display();

@@ -16,15 +16,13 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::{DateCorrection, Name};
+use mles_sansio::Name;
 use rusqlite::Connection;
 
-use super::checksum;
-use super::payload_file::{self, Flaw};
+use super::payload_file::Flaw;
 use super::payloads::{FileId, Files};
 use super::sql::number;
 use super::tables::kept::has_archive;
-use super::tables::{dates, stamps};
 use super::trouble::Trouble;
 use crate::history::base::changes::{Changes, Missed, Stored, Turn};
 use crate::history::config::ArchiveSettings;
@@ -49,8 +47,6 @@ pub(crate) mod tombstones;
 mod upkeep;
 pub(crate) mod write;
 
-const SCHEMA: &str = include_str!("archive/schema.sql");
-
 /// The writer's side of the archive. Its methods run inside the writer's transaction, unless they say otherwise.
 #[derive(Debug)]
 pub(crate) struct Archive {
@@ -60,20 +56,6 @@ pub(crate) struct Archive {
     /// The payloads that are known to be missing.
     missing: BTreeMap<FileId, Flaw>,
     pub(crate) omissions: Omissions,
-}
-
-/// Creates the tables of the archive, or adds what a file of an earlier version lacks.
-pub(crate) fn create_tables(connection: &Connection) -> Result<(), Trouble> {
-    if !has_archive(connection)? {
-        connection.execute_batch(SCHEMA)?;
-    }
-    connection.execute_batch(senders::TABLE)?;
-    connection.execute_batch(repeats::TABLE)?;
-    checksum::add_column(connection, "archived")?;
-    payload_file::add_column(connection)?;
-    stamps::add_column(connection, "archived")?;
-    stamps::add_column(connection, "kept")?;
-    Ok(connection.execute_batch(stamps::INDEX)?)
 }
 
 impl Archive {
@@ -87,7 +69,7 @@ impl Archive {
         }
     }
 
-    /// Creates the tables, and adds what the window's table has and the archive lacks. It runs its own transaction,
+    /// Adds what the window's table has and the archive lacks. It runs its own transaction,
     /// which `may_commit` can refuse.
     pub(crate) fn open(
         &mut self,
@@ -97,7 +79,6 @@ impl Archive {
         let exists = has_archive(connection)?;
         self.files.create()?;
         connection.execute_batch("BEGIN IMMEDIATE")?;
-        create_tables(connection)?;
         repeats::search_once(connection)?;
         tombstones::adopt_log(connection, &self.settings.retentions)?;
         self.files.settle(connection)?;
@@ -152,9 +133,6 @@ impl Archive {
             .refused
             .extend(tombstones::refuse(connection, &mut messages)?);
         self.with_tables(connection, |tables| {
-            // The queue has corrected the turn. Any wrong date in it comes from a later error of the clock.
-            let correct = |it: &DateCorrection| dates::correct_archive(connection, it, tables.now);
-            changes.corrections.iter().try_for_each(correct)?;
             for hole in changes
                 .holes
                 .iter()
@@ -167,9 +145,7 @@ impl Archive {
                 .iter()
                 .take_while(|((channel, _), _)| channel.is_empty());
             let unknown_until = of_all.map(|(_, (_, ts))| *ts).max();
-            // An inexact correction of dates comes with such a loss (V8.3).
-            let is_backdated = unknown_until.is_some() && !changes.corrections.is_empty();
-            if turn.has_unknown_hole || is_backdated {
+            if turn.has_unknown_hole {
                 tables.add_unknown_hole(unknown_until)?;
             }
             tables.insert_or_refuse(&messages)
@@ -239,6 +215,11 @@ impl Archive {
         let expired = self.upkeep.run(&mut tables, &self.settings, rows)?;
         tables.finish()?;
         Ok(expired)
+    }
+
+    /// Whether [`keep_up`](Self::keep_up) is about to look for expired messages.
+    pub(crate) fn is_sweep_due(&self) -> bool {
+        self.upkeep.is_sweep_due(self.files.machine.now())
     }
 
     /// Whether messages have expired since the last call.

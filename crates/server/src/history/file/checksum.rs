@@ -1,11 +1,9 @@
 //! The checksums of stored messages. SQLite notices damage to its own structures, but not to the values in a row.
 //!
-//! A checksum omits the columns that change later: `ts`, `who` and `has_file`. It is part of the file format.
+//! A checksum covers only the columns that `README.md` lists. It is part of the file format.
 
+use rusqlite::Row;
 use rusqlite::types::ValueRef;
-use rusqlite::{Connection, Row};
-
-use super::trouble::Trouble;
 
 /// An odd number, so that multiplying by it loses no bits.
 const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
@@ -31,21 +29,6 @@ pub(crate) fn of(values: &[ValueRef<'_>]) -> i64 {
 /// Whether values have a stored checksum. Rows of earlier versions have none, and always match.
 pub(crate) fn matches(stored: ValueRef<'_>, values: &[ValueRef<'_>]) -> bool {
     stored == ValueRef::Null || stored == ValueRef::Integer(of(values))
-}
-
-/// What to select as the checksum of a table. Files of earlier versions lack the column.
-pub(crate) fn column(connection: &Connection, table: &str) -> Result<&'static str, Trouble> {
-    Ok(match connection.column_exists(None, table, "checksum")? {
-        true => "checksum",
-        false => "NULL",
-    })
-}
-
-pub(crate) fn add_column(connection: &Connection, table: &str) -> Result<(), Trouble> {
-    if !connection.column_exists(None, table, "checksum")? {
-        connection.execute_batch(&format!("ALTER TABLE {table} ADD COLUMN checksum INTEGER"))?;
-    }
-    Ok(())
 }
 
 /// The first values of a row.

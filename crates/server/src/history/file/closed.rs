@@ -8,7 +8,6 @@ use rusqlite::Connection;
 use super::connection::{WITHOUT_LOG, connect, open_to_read, open_with};
 use super::salvage;
 use super::sql::number;
-use super::tables::window::has_column;
 use super::trouble::Trouble;
 use crate::history::config::ArchiveSettings;
 
@@ -57,6 +56,5 @@ pub(crate) fn check(path: &Path, settings: &ArchiveSettings) -> Result<(), Strin
 /// Version 0.5.0 set no mark, but it stored the labels of keys.
 fn is_marked(connection: &Connection) -> Result<bool, Trouble> {
     let has_label = "SELECT EXISTS (SELECT 1 FROM entry WHERE who NOT NULL)";
-    Ok(connection.table_exists(None, TABLE)?
-        || has_column(connection, "who")? && number(connection, has_label)? > 0)
+    Ok(connection.table_exists(None, TABLE)? || number(connection, has_label)? > 0)
 }

@@ -8,16 +8,10 @@ use mles_common::io::file::with_suffix;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags};
 
-use super::sql::number;
+use super::schema;
 use super::trouble::Trouble;
 use super::wal;
 use crate::history::base::location::{identity, log_of, target};
-
-/// `Mles` in ASCII: marks the file as one of this program.
-const APPLICATION: i64 = 0x4d6c_6573;
-
-/// The newest version of the tables. A file has version 1 until it gets an archive.
-const VERSION: i64 = 2;
 
 /// How long another program may keep the file busy.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -101,28 +95,13 @@ pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Troubl
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
         connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
     }
-    has_tables(&connection)?
-        .then_some(connection)
-        .ok_or_else(empty)
+    if schema::version(&connection)? == 0 {
+        return Err(empty());
+    }
+    schema::add_views(&connection)?;
+    Ok(connection)
 }
 
 fn empty() -> Trouble {
     Trouble::Foreign("it is empty".to_owned())
-}
-
-/// Whether the file has the tables of this program. Without them, it is empty.
-pub(crate) fn has_tables(connection: &Connection) -> Result<bool, Trouble> {
-    let application = number(connection, "PRAGMA application_id")?;
-    let version = number(connection, "PRAGMA user_version")?;
-    let tables = number(connection, "SELECT count(*) FROM sqlite_schema")?;
-    match (application, version) {
-        (0, 0) if tables == 0 => Ok(false),
-        (APPLICATION, 1..=VERSION) => Ok(true),
-        (APPLICATION, _) => Err(Trouble::Foreign(format!(
-            "it is of a newer version of Mles (format {version}, this one knows {VERSION})"
-        ))),
-        _ => Err(Trouble::Foreign(
-            "it is the database of another program".to_owned(),
-        )),
-    }
 }

@@ -5,12 +5,12 @@ use std::hash::RandomState;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use mles_sansio::{DateCorrection, Name};
+use mles_sansio::Name;
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 
 use super::archive::Archive;
-use super::connection::{connect_to_locked, has_tables};
+use super::connection::connect_to_locked;
 use super::flusher::Flusher;
 use super::lock::Lock;
 use super::open_log::OpenLog;
@@ -18,9 +18,10 @@ use super::pool::Open;
 use super::purge::{self, Purge};
 use super::scrub::Scrub;
 use super::sql::{PAGE_SIZE, checkpoint, number};
-use super::tables::{create_tables, dates, stamps};
+use super::tables::running::Running;
+use super::tables::stamps;
 use super::trouble::Trouble;
-use super::wal;
+use super::{schema, wal};
 use crate::history::base::changes::Stored;
 use crate::history::base::location::{PENDING, directory_of, folder_of, identity, log_of};
 use crate::history::base::platform::Machine;
@@ -44,6 +45,7 @@ pub(crate) struct Database {
     archive: Option<Archive>,
     purge: purge::Purge,
     scrub: Scrub,
+    running: Running,
     /// If the log may contain deleted messages: when to empty it, and how long to wait for readers then.
     empty_log_at: Option<(Instant, Duration)>,
     connection: Connection,
@@ -109,16 +111,17 @@ impl Database {
         // Both are opened before the first statement, so that a refusal leaves no log behind.
         let connection = connect_to_locked(path, file)?;
         let for_flusher = connect_to_locked(path, file)?;
-        let was_empty = !match has_tables(&connection) {
-            // The file of another program must not be changed.
-            Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
-            tables => wal::check(path).and(tables)?,
-        };
+        let was_empty = 0
+            == match schema::version(&connection) {
+                // The file of another program must not be changed.
+                Err(foreign @ Trouble::Foreign(_)) => return Err(foreign),
+                version => wal::check(path).and(version)?,
+            };
         connection.execute_batch(&format!(
             "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; \
              PRAGMA temp_store = MEMORY; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = {LOG_KEPT};"
         ))?;
-        create_tables(&connection)?;
+        schema::migrate_at_start(&connection, machine.unix())?;
         let log = OpenLog::new(path, &connection, machine)?;
         // The file may be new, or a salvage may have failed to sync its name.
         machine.sync_folder(&directory_of(path))?;
@@ -132,6 +135,7 @@ impl Database {
             archive: None,
             purge: Purge::open(&connection, path, machine)?,
             scrub: Scrub::new(machine.now()),
+            running: Running::open(&connection, machine)?,
             empty_log_at: None,
             connection,
             file,
@@ -184,8 +188,7 @@ impl Database {
         &self.connection
     }
 
-    /// Begins a transaction, with new dates for what is in the file.
-    pub(crate) fn begin(&mut self, corrections: &[DateCorrection]) -> Result<(), Trouble> {
+    pub(crate) fn begin(&mut self) -> Result<(), Trouble> {
         if !self.is_in_place() {
             let gone = "it was deleted, or its disk is gone";
             return Err(Trouble::Passing(gone.to_owned()));
@@ -206,8 +209,7 @@ impl Database {
         let mut select = self.connection.prepare_cached(select)?;
         let rows = select.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?;
         self.forgotten = rows.collect::<Result<_, _>>()?;
-        let mut corrections = corrections.iter();
-        corrections.try_for_each(|correction| self.correct_dates(correction))
+        Ok(())
     }
 
     /// Whether users have deleted the channel after this entry.
@@ -215,9 +217,10 @@ impl Database {
         is_forgotten(&self.forgotten, stored)
     }
 
-    /// Corrects the dates in the window's tables.
-    pub(crate) fn correct_dates(&self, correction: &DateCorrection) -> Result<(), Trouble> {
-        dates::correct_window(&self.connection, correction)
+    /// The last [`Running::note`] of a run. The node has just seen the clock, which the next start may lack.
+    pub(crate) fn note_running_time(&mut self) -> Result<(), Trouble> {
+        self.running.highest = self.running.highest.max(self.machine.unix());
+        self.running.note(&self.connection, &self.machine)
     }
 
     /// See [`stamps::record`].

@@ -4,8 +4,7 @@ use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use mles_common::io::file::with_suffix;
-use rustix::fs::{FlockOperation, fcntl_lock, flock};
+use rustix::fs::FlockOperation;
 
 use super::trouble::Trouble;
 use crate::history::base::claim::{self, Claim};
@@ -16,8 +15,6 @@ use crate::history::base::location::{explain, lock_of, log_of};
 pub struct Lock {
     pub(crate) claim: Claim,
     log: PathBuf,
-    /// The same beside a symbolic link to the database, where earlier versions have their lock.
-    _beside_link: Option<File>,
     pub(crate) database: File,
 }
 
@@ -25,25 +22,10 @@ impl Lock {
     /// Opens the database of a claim, and creates it if it is missing. No connection of this process may have it open:
     /// closing any descriptor of a file releases the locks of SQLite, too.
     pub(crate) fn take(path: &Path, claim: Claim) -> Result<Self, Trouble> {
-        let [own_path, link_path] = lock_files(path);
-        let is_other = link_path.canonicalize().ok() != own_path.canonicalize().ok();
-        let beside_link = is_other.then(|| File::open(link_path).ok()).flatten();
-        if let Some(file) = &beside_link {
-            lock(file, FlockOperation::NonBlockingLockExclusive)?;
-        }
-        // Servers without the other file lock the database itself, exclusively.
-        let database = open(path)?;
-        lock(&database, FlockOperation::NonBlockingLockShared)?;
-        // On network disks SQLite would be locked out by that.
-        let probe = fcntl_lock(open(path)?, FlockOperation::NonBlockingLockExclusive);
-        if probe.is_err() {
-            let _ = flock(&database, FlockOperation::Unlock);
-        }
         Ok(Self {
             claim,
             log: log_of(path),
-            _beside_link: beside_link,
-            database,
+            database: claim::open_or_create(path).map_err(|error| trouble_of(path, &error))?,
         })
     }
 
@@ -54,34 +36,19 @@ impl Lock {
 
     /// Whether a server has the lock.
     pub fn is_taken(path: &Path) -> bool {
-        let [own, beside_link] = lock_files(path);
-        [&own, &beside_link, path].into_iter().any(|file| {
-            let file = File::open(file).map_err(Trouble::from);
-            let lock = file.and_then(|file| lock(&file, FlockOperation::NonBlockingLockShared));
-            matches!(lock, Err(Trouble::InUse))
-        })
+        let file = File::open(lock_of(path));
+        let lock = file.and_then(|file| claim::lock(&file, FlockOperation::NonBlockingLockShared));
+        lock.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
     }
 }
 
 impl Drop for Lock {
-    /// The record of synced frames ends with its log. An earlier version may write the next log, and keeps no record.
+    /// The record of synced frames ends with its log.
     fn drop(&mut self) {
         if matches!(self.log.try_exists(), Ok(false)) {
             let _ = self.claim.file.set_len(0);
         }
     }
-}
-
-fn lock_files(path: &Path) -> [PathBuf; 2] {
-    [lock_of(path), with_suffix(path, "-lock")]
-}
-
-fn open(path: &Path) -> Result<File, Trouble> {
-    claim::open_or_create(path).map_err(|error| trouble_of(path, &error))
-}
-
-fn lock(file: &File, how: FlockOperation) -> Result<(), Trouble> {
-    claim::lock(file, how).map(drop).or(Err(Trouble::InUse))
 }
 
 /// Why a file can't be opened or locked.

@@ -62,13 +62,6 @@ impl fmt::Display for Flaw {
     }
 }
 
-pub(super) fn add_column(connection: &Connection) -> Result<(), Trouble> {
-    if !connection.column_exists(None, "archived", "file_checksum")? {
-        connection.execute_batch("ALTER TABLE archived ADD COLUMN file_checksum INTEGER")?;
-    }
-    Ok(())
-}
-
 impl PayloadFile {
     /// The row has all columns of `archived`, and `has_file` is not NULL.
     pub(crate) fn of(row: &Row<'_>) -> rusqlite::Result<Self> {
@@ -80,7 +73,6 @@ impl PayloadFile {
         Ok(Self {
             id: FileId(row.get("channel")?, id),
             size: number("size")?,
-            // Files of earlier versions lack the column.
             checksum: row.get("file_checksum").ok(),
             is_lost: !row.get::<_, bool>("has_file")?,
             is_text: row.get_ref("payload")?.data_type() == Type::Text,
@@ -206,7 +198,6 @@ impl PayloadFile {
         if self.checksum.is_some() {
             return Ok(());
         }
-        add_column(connection)?;
         self.set(connection, "file_checksum", checksum)
     }
 

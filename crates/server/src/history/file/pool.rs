@@ -9,9 +9,10 @@ use mles_common::io::thread::lock;
 use rusqlite::Connection;
 
 use super::archive::read::Channel;
-use super::connection::{connect_to_locked, has_tables, open_to_read};
+use super::connection::{connect_to_locked, open_to_read};
 use super::findings::Findings;
 use super::payloads::Shortage;
+use super::schema;
 use super::trouble::Trouble;
 use crate::history::base::location::{folder_of, identity};
 use crate::history::base::unavailable::Unavailable;
@@ -122,9 +123,11 @@ impl ReadPool {
         };
         let mut connection = connect_to_locked(&self.path, locked)?;
         // An ordinary connection needs the file `-shm`, for which a full disk has no room.
-        if is_unwritten && let Err(Trouble::Passing(_)) = has_tables(&connection) {
+        if is_unwritten && let Err(Trouble::Passing(_)) = schema::version(&connection) {
             drop(connection);
             connection = open_to_read(&self.path)?;
+        } else if is_unwritten {
+            schema::add_views(&connection)?;
         }
         connection.execute_batch("PRAGMA query_only = ON; PRAGMA cache_size = -512")?;
         Ok(connection)

@@ -204,9 +204,6 @@ pub(crate) fn remaining(connection: &Connection) -> Result<u64, Trouble> {
 
 /// The deleted ids of a channel that may still have rows.
 pub(crate) fn ranges(connection: &Connection, channel: &str) -> Result<Vec<IdRange>, Trouble> {
-    if !connection.table_exists(None, "deleting")? {
-        return Ok(Vec::new());
-    }
     let mut select =
         connection.prepare("SELECT server, low, high FROM deleting WHERE channel = ?")?;
     let ranges = select.query_map([channel], range_in)?;

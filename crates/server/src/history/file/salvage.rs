@@ -14,13 +14,13 @@ use std::path::{Path, PathBuf};
 use mles_common::io::file::{sync_folder, with_suffix};
 use rusqlite::Connection;
 
-use super::archive;
 use super::archive::notes::note_salvage;
 use super::archive::write::ROW_COST;
 use super::connection::{connect, connect_to_locked};
 use super::payloads::{self, unless_missing};
+use super::schema;
 use super::sql::PAGE_SIZE;
-use super::tables::{self, dates};
+use super::tables::kept::has_archive;
 use super::trouble::Trouble;
 use super::wal::Synced;
 use crate::history::base::health::{DAMAGED, Salvaged};
@@ -136,18 +136,13 @@ impl Replacement {
         target.execute_batch(&format!(
             "PRAGMA page_size = {PAGE_SIZE}; PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA temp_store = MEMORY"
         ))?;
-        tables::create_tables(&target)?;
-        let has_archive =
-            source.has("archived") || !source.has_whole_schema && self.folder.exists();
         target.execute_batch("BEGIN")?;
-        if has_archive {
-            archive::create_tables(&target)?;
-        }
-        // Without the trusted time, wrong dates would stay. Its row can outlast the table's definition.
-        target.execute_batch(dates::TABLES)?;
+        schema::create(&target)?;
         let damage = source.copy_to(&target)?;
+        schema::convert(&target, now)?;
+        let has_archive = has_archive(&target)? || self.folder.exists();
         // Rows that the damage has hidden may have counted as skipped numbers.
-        target.execute_batch("DROP TABLE IF EXISTS skipped")?;
+        target.execute_batch("DELETE FROM skipped")?;
         if source.has_damaged_log() {
             tracing::warn!(
                 "--history-file: the damaged log may have contained the latest deletions, so repeat those"

@@ -19,8 +19,12 @@ use crate::history::base::selection::{Candidate, Filter};
 /// an hour. If the archive lacks the message, these are all rows of the channel.
 const MESSAGE_AND_LATER: &str = "id IN (\
     WITH message AS (SELECT id, ts FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3) \
-    SELECT id FROM archived INDEXED BY archived_by_time WHERE channel = ?1 \
+    SELECT id FROM main.archived INDEXED BY archived_by_time WHERE channel = ?1 \
     AND (id > (SELECT id FROM message) OR ts >= ifnull((SELECT ts FROM message), 0) - 3600e6))";
+
+/// A position is never before its date, and most rows have no other date.
+const BY_DATE: &str =
+    "channel = ?1 AND ts BETWEEN ?2 AND ?3 OR channel = ?1 AND date BETWEEN ?2 AND ?3";
 
 /// Passes at least those messages to `visit` that match the filter.
 pub(crate) fn select(
@@ -71,10 +75,7 @@ pub(crate) fn select_from_archive(
             [id.server, id.number],
         ),
         (Some(id), Some(_)) => (MESSAGE_AND_LATER, [id.server, id.number]),
-        (None, _) => (
-            "channel = ?1 AND ts BETWEEN ?2 AND ?3",
-            [filter.since.unwrap_or(0), filter.latest()],
-        ),
+        (None, _) => (BY_DATE, [filter.since.unwrap_or(0), filter.latest()]),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
     let content = filter
@@ -82,7 +83,7 @@ pub(crate) fn select_from_archive(
         .as_ref()
         .map_or("NULL, NULL", |_| "payload, has_file");
     let select = format!(
-        "SELECT server, seq, ts, uid, who, sent, {content} FROM archived WHERE {condition}"
+        "SELECT server, seq, ts, uid, who, sent, {content}, ifnull(date, ts) FROM archived WHERE {condition}"
     );
     let mut select = connection.prepare(&select)?;
     for channel in channels {
@@ -107,6 +108,7 @@ pub(crate) fn select_from_archive(
                 channel: &name,
                 id,
                 ts: number(2)?,
+                date: number(8)?,
                 uid: text(3)?.unwrap_or_default(),
                 who: text(4)?,
                 sent: text(5)?.and_then(Sent::parse),
@@ -118,10 +120,10 @@ pub(crate) fn select_from_archive(
         // The selection makes one range of the oldest messages, unless a newer message is among their numbers.
         for (server, high) in highest
             .into_iter()
-            .filter(|_| filter.selects_oldest() && filter.latest() < u64::MAX)
+            .filter(|_| filter.selects_oldest() && filter.before.is_some())
         {
-            let newer = "SELECT seq, ts FROM archived INDEXED BY archived_by_id \
-                         WHERE channel = ? AND server = ? AND seq < ? AND ts > ? ORDER BY seq LIMIT 1";
+            let newer = "SELECT seq, ifnull(date, ts) AS own_date FROM archived \
+                         WHERE channel = ? AND server = ? AND seq < ? AND own_date > ? ORDER BY seq LIMIT 1";
             let mut newer = connection.prepare_cached(newer)?;
             if let Some(row) = newer
                 .query([channel, server as i64, high as i64, second])?
@@ -132,6 +134,7 @@ pub(crate) fn select_from_archive(
                     channel: &name,
                     id: EntryId { server, number },
                     ts,
+                    date: ts,
                     uid: "",
                     who: None,
                     sent: None,
@@ -154,13 +157,12 @@ fn end_of(mut file: File) -> io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::file::{archive, tables};
+    use crate::history::file::schema;
 
     #[test]
     fn the_search_for_edits_skips_only_what_is_older_by_date_and_by_arrival() {
         let connection = Connection::open_in_memory().unwrap();
-        tables::create_tables(&connection).unwrap();
-        archive::create_tables(&connection).unwrap();
+        schema::migrate(&connection, 0).unwrap();
         // In the order of their arrival. Number 3 is the message, and number 6 is on another channel.
         let rows = "INSERT INTO kept (name, retention) VALUES ('a', 'forever'), ('b', 'forever'); \
             INSERT INTO archived (channel, ts, server, seq, uid, payload) VALUES \

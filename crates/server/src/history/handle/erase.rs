@@ -2,10 +2,7 @@
 
 use std::time::Duration;
 
-use mles_sansio::Event;
-
 use super::History;
-use crate::history::base::changes::HOUR;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
 use crate::history::base::selection::{Candidate, Count, Filter, Selection};
 
@@ -58,11 +55,7 @@ pub(crate) struct Eraser(pub(crate) History);
 impl Eraser {
     pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
         let (selection, _) = self.select(filter)?;
-        // A confirmed deletion ends at the newest counted message. It would spare uncounted ones, and still succeed.
-        match selection.has_doubtful_dates {
-            true => Err(NOT_WRITABLE.to_owned()),
-            false => Ok(selection.count()),
-        }
+        Ok(selection.count())
     }
 
     /// With `rewrites`, its time depends on the size of the history file, and can be minutes.
@@ -165,10 +158,9 @@ impl Eraser {
             );
         }
         let copy = filter.clone();
-        let selection = self.0.ask(move |thread| {
-            thread.step(Event::Timeout.into()); // It corrects dates if the clock has been set.
-            Selection::of_window(thread.node(), &copy)
-        });
+        let selection = self
+            .0
+            .ask(move |thread| Selection::of_window(thread.node(), &copy));
         let mut selection = selection.ok_or(STOPPING)?;
         let mut is_complete = true;
         if let Some((queue, reader)) = &self.0.file {
@@ -176,13 +168,6 @@ impl Eraser {
             is_complete = commits
                 .iter()
                 .all(|it| self.0.machine.receive(it, COMMIT_TIMEOUT).is_ok());
-            // A file that can't be written may lack a correction of its dates, so old messages would look recent.
-            let latest_right = match is_complete || filter.since.is_none() {
-                true => u64::MAX,
-                false => {
-                    (self.0.machine.unix() + HOUR).min(self.0.latest_settled().unwrap_or(u64::MAX))
-                }
-            };
             // On a full disk, the messages will not reach the file before the deletion does.
             if let Some(refused) = queue.refused() {
                 for stored in refused {
@@ -192,13 +177,7 @@ impl Eraser {
                 }
                 is_complete = true;
             }
-            let found = reader.select(filter, &mut |message| {
-                if message.ts <= latest_right {
-                    selection.add(filter, &message);
-                } else {
-                    selection.has_doubtful_dates = true;
-                }
-            });
+            let found = reader.select(filter, &mut |message| selection.add(filter, &message));
             found.map_err(|why| format!("the server can't read the history file: {why}"))?;
         }
         Ok((selection, is_complete))

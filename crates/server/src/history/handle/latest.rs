@@ -38,7 +38,13 @@ impl History {
         if let Some((_, reader)) = &self.file {
             self.flush(channel);
             let mut later = filter.clone();
-            later.since = newest.start().max(filter.since);
+            // The filter selects by date, which can be far below the position.
+            later.since = filter.since.max(newest.start().map(|start| {
+                let dates = in_memory
+                    .range(Position::before_time(start)..)
+                    .map(|(_, record)| record.date());
+                dates.fold(start, u64::min)
+            }));
             let selected = reader.select(&later, &mut |it| {
                 let (ts, id) = (it.ts, it.id);
                 if archive.is_some() || in_memory.contains_key(&Position::new(ts, id)) {
@@ -81,7 +87,7 @@ impl Newest {
         }
     }
 
-    /// The time before which no message can be among the newest.
+    /// The position before which no message can be among the newest.
     fn start(&self) -> Option<u64> {
         let (oldest, _) = self.found.first_key_value()?;
         (self.found.len() == self.count).then_some(oldest.ts)

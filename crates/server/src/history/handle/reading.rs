@@ -1,6 +1,5 @@
 //! Gives a request its view of a channel, and deletes for it (spec: V6).
 
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 use mles_sansio::access::Rights;
@@ -22,8 +21,6 @@ pub(crate) struct Reading<'a> {
     history: &'a History,
     pub(crate) caller: Caller,
     pub(crate) view: View<ChannelReader<'a>>,
-    /// Present while the file awaits a correction of all later dates (V8.3).
-    latest_settled: Option<u64>,
 }
 
 /// One channel of the archive.
@@ -75,7 +72,6 @@ impl History {
         caller.user = None; // A reader takes no name.
         let (reader, channel) = (caller.clone(), caller.channel.clone());
         let answer = self.ask(move |thread| {
-            // This step corrects dates if the clock has been set.
             let identity = thread.identify(reader.clone(), Rights::Read)?;
             thread.count_use(Ok(&identity));
             thread.node().window(thread.now(), &reader)
@@ -83,7 +79,6 @@ impl History {
         let window = answer.ok_or(Rejection::ShuttingDown)??;
         let archive = self.archive(&channel);
         let awaits_commit = archive.is_some() && self.remote.is_none() && !self.flush(&channel);
-        let latest_settled = self.latest_settled().filter(|_| awaits_commit);
         let coverage = match archive {
             Some(_) if self.remote.is_some() => Coverage::Remote,
             Some((keep, _)) if !awaits_commit && keep.keeps_older() => Coverage::Complete,
@@ -98,7 +93,6 @@ impl History {
                 archive,
                 coverage,
             },
-            latest_settled,
         })
     }
 
@@ -116,7 +110,7 @@ impl History {
             stubs,
         } = replay;
         let keep = self.archive(&caller.channel).map(|(keep, _)| keep);
-        let (is_kept, mut has_gap) = (keep.is_some(), false);
+        let (is_kept, date, mut has_gap) = (keep.is_some(), start, false);
         if keep.is_some_and(Retention::keeps_older) && !since.is_empty() {
             let reading = self.reading(caller.clone()).map_err(ReadError::Rejected)?;
             let place = reading.view.resume_after(since);
@@ -128,7 +122,13 @@ impl History {
         let last = last
             .filter(|_| is_kept && since.is_empty())
             .map(|last| last.min((1 << 53) - 1));
-        let numbers = [("last", last), ("start", start), ("stubs", stubs)].into_iter();
+        let numbers = [
+            ("last", last),
+            ("start", start),
+            ("date", date),
+            ("stubs", stubs),
+        ]
+        .into_iter();
         let numbers = numbers.filter_map(|(name, number)| Some(format!(r#""{name}":{}"#, number?)));
         let notices =
             (is_kept || start.is_some() || !since.is_empty()).then(|| r#""notices":"""#.to_owned());
@@ -136,37 +136,10 @@ impl History {
     }
 }
 
-pub(super) fn awaits_correction() -> Unavailable {
-    let why = "it has dates in the future, whose correction waits for the disk";
-    Unavailable::Failed(why.to_owned())
-}
-
 impl Reading<'_> {
-    /// Selects a page with at most `limit` bytes of payloads. Fails while the archive's dates await a correction,
-    /// because pages would skip or repeat messages (V6.1).
+    /// Selects a page with at most `limit` bytes of payloads.
     pub(crate) fn page(&self, request: PageRequest<'_>, limit: u64) -> Result<Page, Unavailable> {
-        // An empty page would claim that the channel has no messages for this key.
-        if self.view.window.awaits_clock {
-            return Err(Unavailable::ClockInDoubt);
-        }
-
-        if let Some(latest_settled) = self.latest_settled
-            && self.has_archived_after(latest_settled)?
-        {
-            return Err(awaits_correction());
-        }
         self.view.page_within(request, limit)
-    }
-
-    fn has_archived_after(&self, date: u64) -> Result<bool, Unavailable> {
-        let mut is_found = false;
-        if let Some(archive) = &self.view.archive {
-            archive.scan_back(Position::END, date.saturating_add(1), &mut |_| {
-                is_found = true;
-                ControlFlow::Break(())
-            })?;
-        }
-        Ok(is_found)
     }
 
     /// Loads the payloads of a page that the archive stores apart.

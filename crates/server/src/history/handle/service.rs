@@ -6,7 +6,6 @@ use mles_sansio::history::{FETCH_BYTES, Progress};
 use mles_sansio::internal::Found;
 
 use super::History;
-use super::reading::awaits_correction;
 use crate::history::base::unavailable::Unavailable;
 use crate::history::readers::remote::wire::{Answer, Query};
 
@@ -20,8 +19,6 @@ impl History {
         let (_, archive) = self.archive(channel).filter(|_| self.remote.is_none())?;
         self.flush(channel);
         Some(match query {
-            // V6.1: the pages of the other server would skip or repeat messages.
-            Query::Scan { .. } if self.latest_settled().is_some() => Err(awaits_correction()),
             Query::Scan {
                 before,
                 floor,

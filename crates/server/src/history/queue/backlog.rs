@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use mles_connection::incoming::IncomingBudget;
 use mles_sansio::history::{Backlog as Level, Loss};
-use mles_sansio::{DateCorrection, Name, NodeId};
+use mles_sansio::{Name, NodeId};
 
 use super::waiter::Waiter;
 use crate::base::budgets::Budgets;
-use crate::history::base::changes::{Missed, Stored, Turn, correct};
+use crate::history::base::changes::{Missed, Stored, Turn};
 use crate::history::base::platform::Scale;
 
 /// The cost in bytes at which all senders are paused (V4.7).
@@ -258,12 +258,6 @@ impl Backlog {
         });
         line.cost -= freed;
         self.cost -= freed;
-    }
-
-    pub(crate) fn correct_missed(&mut self, correction: &DateCorrection) {
-        for Missed { last, .. } in self.missed.values_mut().chain(&mut self.missed_before) {
-            correct(correction, &last.channel, &mut last.ts);
-        }
     }
 
     /// Whether a turn would contain nothing.

@@ -15,7 +15,6 @@ use crate::history::file::payloads::INLINE_MAX;
 use crate::history::file::pool::ReadPool;
 use crate::history::file::purge;
 use crate::history::file::select::select;
-use crate::history::file::tables::kept::latest_archived;
 
 impl FileReader for ReadPool {
     fn scan_back(
@@ -66,10 +65,6 @@ impl FileReader for ReadPool {
 
     fn count_messages(&self) -> Result<BTreeMap<String, u64>, Unavailable> {
         self.read(false, figures::count_messages)
-    }
-
-    fn latest_date(&self, now: u64) -> Result<u64, Unavailable> {
-        self.read(false, |connection| latest_archived(connection, now as i64))
     }
 
     fn stores_payload_of(&self, length: usize) -> bool {

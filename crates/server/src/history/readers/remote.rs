@@ -97,7 +97,7 @@ impl RemoteArchive {
             match fetched.inspect_err(Unavailable::log) {
                 Ok(fetched) => return fetched,
                 Err(Unavailable::Busy) => return Fetched::unreachable(fetch.id),
-                Err(Unavailable::ClockInDoubt | Unavailable::Failed(_)) => {}
+                Err(Unavailable::Failed(_)) => {}
             }
         }
         match self.client.outage() {
@@ -121,7 +121,7 @@ impl RemoteArchive {
             .filter(|(_, id)| unseen.contains(id));
         Ok(match lacking.map(|(loss, _)| loss.ts).min() {
             None => Progress::End,
-            Some(ts) if Clock::new().now().unix.abs_diff(ts) < LAG_MAX => Progress::Behind,
+            Some(ts) if Clock::new().now().unix.saturating_sub(ts) < LAG_MAX => Progress::Behind,
             Some(_) => Progress::Failed,
         })
     }

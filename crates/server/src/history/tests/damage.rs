@@ -38,7 +38,7 @@ fn a_damaged_file_is_set_aside_and_gives_what_it_has() {
 fn files_of_others_stay_as_they_are() {
     let folder = Folder::new("others");
     for tables in [
-        "PRAGMA application_id = 0x4d6c6573; PRAGMA user_version = 3; CREATE TABLE entry (new)",
+        "PRAGMA application_id = 0x4d6c6573; PRAGMA user_version = 4; CREATE TABLE entry (new)",
         "CREATE TABLE letters (id)",
     ] {
         let _ = std::fs::remove_file(folder.file());

@@ -53,7 +53,7 @@ impl Writer {
         self.reopen()?;
         self.counters.health().is_unread = !self.knows_file();
         let database = opened(&mut self.database)?;
-        database.begin(&self.pending.changes.corrections)?;
+        database.begin()?;
         database.measure_window()?;
         self.comparison = Comparison {
             rows: database.numbers()?,
@@ -66,14 +66,10 @@ impl Writer {
 
     /// Adds the entries that the file lacks.
     pub(super) fn compare(&mut self, now: Instant, mut taken: Waiting) -> Result<(), Trouble> {
-        let corrections = taken.changes.corrections.clone();
         self.keep(&mut taken);
         self.comparison.has_skipped_large |= taken.has_skipped_large;
         let is_unread = self.counters.health().is_unread;
         let database = opened(&mut self.database)?;
-        corrections
-            .iter()
-            .try_for_each(|correction| database.correct_dates(correction))?;
         let mut missing = Vec::new();
         for stored in taken.new.into_iter().chain(taken.listed) {
             if database.is_forgotten(&stored) {
@@ -101,7 +97,7 @@ impl Writer {
         {
             self.commit()?;
             self.signal_waiters()?;
-            opened(&mut self.database)?.begin(&[])?;
+            opened(&mut self.database)?.begin()?;
         }
         self.queue.inbox.send(Message::ListHistory);
         Ok(())

@@ -30,7 +30,7 @@ impl Writer {
                 && changes.losses.keys().any(|(channel, _)| channel.is_empty()),
             ..Turn::default()
         };
-        database.begin(&changes.corrections)?;
+        database.begin()?;
         database.apply(&turn, changes)?;
         database.commit()?;
         // Otherwise each attempt to store the turn would meet these messages, and delete them again.

@@ -1,26 +1,23 @@
 //! Files that tell the next run that this run has lost messages (spec: V2.5, V4.6). They are empty, so that a full disk
-//! can still take them.
+//! can still take them. A mark's modification time is the position that its run had reached.
 
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Instant, UNIX_EPOCH};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::history::{self, GeneralLoss};
+use mles_sansio::history::{self, GeneralLoss, TimeNote};
 use mles_sansio::{Name, NodeId};
 
 use super::{Writer, opened};
-use crate::Node;
-use crate::history::base::location::loss_marks;
+use crate::history::base::location::{loss_marks, write_mark};
 use crate::history::base::platform::Machine;
 
 #[derive(Debug)]
 pub(super) struct Marks {
     node: NodeId,
-    /// The latest date that this run has seen. Lost messages may be later, even if the clock is not.
-    pub(super) newest: u64,
-    /// When this run started, and the clock's date at that time.
-    start: (Instant, u64),
+    /// The highest position that is known, and when it was. The clock can be far behind it.
+    newest: (u64, Instant),
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,
@@ -33,8 +30,7 @@ impl Marks {
     pub(super) fn new(path: &Path, node: NodeId, machine: &Machine) -> Self {
         Self {
             node,
-            newest: 0,
-            start: (machine.now(), machine.unix()),
+            newest: (0, machine.now()),
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
             number: 0,
@@ -42,26 +38,25 @@ impl Marks {
         }
     }
 
-    /// Notes the dates that the node has restored.
-    pub(super) fn follow(&mut self, node: &Node) {
-        let losses = node.losses().map(|loss| loss.ts);
-        self.newest = losses.fold(node.latest_date(), u64::max);
-    }
-
-    /// Notes the date of an entry. The time since the start limits it, so that a clock that jumps ahead cannot put a
-    /// loss into the future, where no page would show it.
-    pub(super) fn note_date(&mut self, now: Instant, date: u64) {
-        let (started_at, start_date) = self.start;
-        let steady_date = start_date + (now - started_at).as_micros() as u64;
-        self.newest = self.newest.max(date.min(steady_date));
-    }
-
     pub(super) fn exist(&self) -> bool {
         !self.existing.is_empty()
     }
 
+    /// How far the node's counter has got at least, because it advances with the running time.
+    fn counter(&self) -> u64 {
+        let (position, at) = self.newest;
+        position + (self.machine.now() - at).as_micros() as u64
+    }
+
+    pub(super) fn raise(&mut self, position: u64) {
+        if position > self.counter() {
+            self.newest = (position, self.machine.now());
+        }
+    }
+
     pub(super) fn set(&mut self) {
-        if !self.own.exists() && File::create(&self.own).is_ok() {
+        let is_new = !self.own.exists();
+        if write_mark(&self.own, self.counter()).is_ok() && is_new {
             let _ = self.machine.sync_folder(&self.own.with_file_name(".")); // The disk is failing already.
             self.existing.retain(|mark| *mark != self.own);
             self.existing.push(self.own.clone());
@@ -70,11 +65,36 @@ impl Marks {
 
     /// Returns whether earlier runs have left marks.
     pub(super) fn find(&mut self, path: &Path) -> bool {
-        let known = self.existing.len();
-        let marks = loss_marks(path).into_iter();
-        self.existing.extend(marks.filter(|mark| *mark != self.own));
-        self.existing.len() > known
+        let mut marks = loss_marks(path);
+        marks.retain(|mark| *mark != self.own);
+
+        let positions = marks.iter().filter_map(|mark| position_of(mark));
+        if let Some(position) = positions
+            .filter(|position| *position < TimeNote::LATEST)
+            .max()
+        {
+            // Unless the counter is far ahead, the clock covers the time since the mark's last update.
+            let is_ahead = position > self.machine.unix() + MARK_LAG;
+            self.raise(position + if is_ahead { MARK_LAG } else { 0 });
+        }
+
+        let has_marks = !marks.is_empty();
+        self.existing.append(&mut marks);
+        has_marks
     }
+}
+
+/// A failing writer updates its mark at each attempt, so the mark lags by less than this, in microseconds.
+const MARK_LAG: u64 = 90_000_000;
+
+fn position_of(mark: &Path) -> Option<u64> {
+    let modified = fs::metadata(mark).ok()?.modified().ok()?;
+    modified
+        .duration_since(UNIX_EPOCH)
+        .ok()?
+        .as_micros()
+        .try_into()
+        .ok()
 }
 
 impl Writer {
@@ -109,7 +129,7 @@ impl Writer {
             // No node has this origin, so no client covers the loss.
             origin: NodeId(!self.marks.node.0),
             number: self.marks.number,
-            ts: self.queue.machine.unix().max(self.marks.newest + 1),
+            ts: self.queue.machine.unix().max(self.marks.counter() + 1),
         };
 
         self.pending.turn.has_unknown_hole = true;

@@ -11,7 +11,7 @@ impl Writer {
     pub(super) fn store_copies(&mut self) -> Result<(), Trouble> {
         while let Some((copies, mut report)) = self.pending.copies.pop() {
             let database = opened(&mut self.database)?;
-            database.begin(&[])?;
+            database.begin()?;
             let merge = database.merge(*copies)?;
             database.commit()?;
             report.stored = merge.map(Box::new);

@@ -133,7 +133,7 @@ pub(crate) fn guess_losses(connection: &Connection, deletions: &[Deletion]) -> V
 }
 
 impl Reading {
-    pub(super) fn log(&self, path: &Path, seconds: f32, now: mles_sansio::Now) {
+    pub(super) fn log(&self, path: &Path, seconds: f32) {
         let Restored { read, invalid, .. } = self.restored;
         let path = path.display();
         tracing::info!("history: read {read} messages from '{path}' in {seconds:.2} s");
@@ -152,13 +152,6 @@ impl Reading {
             tracing::warn!(
                 "history: --limit 0 stores no new messages, but '{path}' still contains earlier ones; to remove them, stop \
                  the server and delete the file"
-            );
-        }
-        if let Some(lag) = self.node.clock_lag(now) {
-            tracing::warn!(
-                "history: the clock of this machine is {} h behind the stored dates, so new messages may get wrong dates: \
-                 if the clock is wrong, set it; if it is right, run 'mles trust-clock'",
-                lag.as_secs() / 3600
             );
         }
     }

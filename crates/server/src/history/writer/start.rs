@@ -149,13 +149,13 @@ impl Writer {
             }
         };
         let seconds = (machine.now() - began).as_secs_f32();
-        reading.log(&self.path, seconds, start_time(&machine));
+        reading.log(&self.path, seconds);
 
         let Reading { node, extent, .. } = reading;
         self.known_file = identity(self.path.metadata()).filter(|_| extent == Extent::Whole);
         self.care.has_unknown_loss |= extent == Extent::Part;
         self.first_stamps = node.stamps();
-        self.marks.follow(&node);
+        self.marks.raise(node.counter(start_time(&machine)));
         (node, opened)
     }
 

@@ -17,6 +17,7 @@ fn for_bob(channel: &str) -> Grant {
         from: None,
         may_list: false,
         channels: vec![patterns::parse(channel).unwrap()],
+        after: None,
     }
 }
 

@@ -109,7 +109,7 @@ impl Reporter {
                 let first = version.first.unwrap_or(record.id()).to_string();
                 // A member can use the server's name, but must not suppress an alert with a silent one.
                 let age = (alert.priority == Priority::High)
-                    .then(|| unix.saturating_sub(record.ts) / 1_000_000);
+                    .then(|| unix.saturating_sub(record.date()) / 1_000_000);
                 alerts.track(|tracker| {
                     tracker.adopt(
                         cause,

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::clock::ClockReading;
 use super::protocol::{
     ClientFilter, Counted, EraseOptions, EraseOutcome, Matches, MessageFilter, NoLine, REPLY_MAX,
     Reply, Request, Restarted, UNSUPPORTED, read_line, write_line,
@@ -126,9 +125,9 @@ impl Client {
         self.exchange(&request, unknown, FIRST_NOTICE, goes_on, progress)
     }
 
-    /// The server's clock, compared with the dates of its history.
-    pub fn clock(&self) -> Result<ClockReading, String> {
-        self.ask_briefly(&Request::Clock, "it may be suspended", STATUS_TIMEOUT)
+    /// The highest position that the server knows.
+    pub fn counter(&self) -> Result<u64, String> {
+        self.ask_briefly(&Request::Counter, "it may be suspended", STATUS_TIMEOUT)
     }
 
     /// The server's figures and problems.

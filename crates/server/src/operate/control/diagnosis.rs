@@ -13,6 +13,7 @@ use mles_sansio::control::{Filter, SlowedSender};
 use mles_sansio::history::RepairStatus;
 
 use super::alerts::tracker::{Finding, Findings};
+use super::clock;
 use super::lists::address;
 use super::operator::Operator;
 use super::protocol::ClientFilter;
@@ -189,7 +190,7 @@ impl Operator {
             (
                 Vec::from_iter(blocks.map(block_status)),
                 Vec::from_iter(slowed.take(SENDERS_SHOWN)),
-                node.clock_lag(now),
+                clock::problems(node, now),
             )
         });
         match found {
@@ -197,9 +198,9 @@ impl Operator {
                 Code::NotResponding,
                 format!("No messages are delivered: {why}."),
             ),
-            Ok((blocks, slowed, clock_lag)) => {
-                if let Some(lag) = clock_lag {
-                    status.add(Code::ClockBehind, describe_lag(lag));
+            Ok((blocks, slowed, of_clocks)) => {
+                for (code, text) in of_clocks {
+                    status.add(code, text);
                 }
                 status.blocks = blocks;
                 for sender in &slowed {
@@ -498,14 +499,6 @@ fn check_keys(status: &mut Status, keys: &Usage) {
                     the server's settings to find it.";
         status.add(Code::KeyFileInvalid, text);
     }
-}
-
-fn describe_lag(lag: Duration) -> String {
-    format!(
-        "The clock is {} h behind the dates of the history, so new messages may get wrong dates. If the clock is \
-         wrong, set it. If it is right, run 'mles trust-clock'.",
-        lag.as_secs() / 3600
-    )
 }
 
 fn describe_slowed(sender: &SlowedSender) -> String {

@@ -192,7 +192,7 @@ fn message_row((message, who): Attributed) -> MessageRow {
     };
     MessageRow {
         id: record.id().to_string(),
-        time: time(record.ts),
+        time: time(record.date()),
         who,
         uid: record.uid.to_string(),
         kind: kind.to_owned(),

@@ -119,8 +119,7 @@ impl Backend for Arc<Operator> {
                     .ok_or("this server has no invited replica")?;
                 Ok(replicas.overwrite(&name)?.into())
             }
-            Request::Clock => Ok(json!(self.read_clock()?)),
-            Request::TrustClock => Ok(json!(self.trust_clock()?)),
+            Request::Counter => Ok(json!(self.counter()?)),
             Request::Count { .. } | Request::Erase { .. } | Request::Unknown => {
                 Err(requests::unsupported())
             }

@@ -42,10 +42,8 @@ pub(crate) enum Request {
         #[serde(default)]
         check: bool,
     },
-    /// The reply is [`ClockReading`](super::clock::ClockReading).
-    Clock,
-    /// The reply is the reading before the change. It comes after the commit.
-    TrustClock,
+    /// The reply is the counter.
+    Counter,
     /// The reply is [`Inventory`](crate::config::inventory::Inventory).
     Inventory,
     /// Removes a replica from the status. The reply says whether it was known.

@@ -39,6 +39,7 @@ impl Channels {
         let reading = self.reading(request, caller)?;
         let before = match query.before {
             Before::Position(position) => position,
+            Before::Date(date) => reading.view.before_date(date).map_err(unavailable)?,
             Before::Id(id) => match reading.view.find(id).map_err(unavailable)?.ts() {
                 Some(ts) => Position::new(ts, id),
                 None => return Ok(Reply::Response(super::message::unknown())),

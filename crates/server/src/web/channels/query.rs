@@ -26,6 +26,7 @@ pub(super) struct PageQuery {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Before {
     Position(Position),
+    Date(u64),
     Id(EntryId),
 }
 
@@ -69,10 +70,11 @@ impl Before {
         };
         let position = match text {
             "now" => Some(Position::END),
-            _ => cursor().or_else(|| time(text).map(Position::before_time)),
+            _ => cursor(),
         };
         position
             .map(Self::Position)
+            .or_else(|| time(text).map(Self::Date))
             .or_else(|| EntryId::parse(text).map(Self::Id))
     }
 }
@@ -111,7 +113,7 @@ mod tests {
     /// V6.1, V6.3
     #[test]
     fn positions() {
-        let at = |ts| Some(Before::Position(Position::before_time(ts)));
+        let at = |date| Some(Before::Date(date));
         let id = EntryId::parse("4f1c09ab77e2.813").unwrap();
         let position = Position::new(17, id);
         for (text, expected) in [

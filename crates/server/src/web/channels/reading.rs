@@ -36,11 +36,6 @@ impl Channels {
 
 pub(super) fn unavailable(why: Unavailable) -> Response {
     let (cause, text) = match why {
-        Unavailable::ClockInDoubt => {
-            let text = "The server's clock may be wrong, so it can't tell which messages your key may read: try \
-                        again later.";
-            return Response::text(503, text).with("Retry-After", "60");
-        }
         Unavailable::Busy => (Cause::ArchiveBusy, BUSY),
         Unavailable::Failed(_) => (
             Cause::ArchiveUnreadable,

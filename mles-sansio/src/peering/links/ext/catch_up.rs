@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::limits::AHEAD_MAX;
 use crate::api::{ConnId, GroupId, Instant};
 use crate::channel::{Channel, Mark, Noticed};
 use crate::context::Context;
@@ -195,7 +194,7 @@ impl Link {
         let fetch = Fetch {
             // The link does not know which messages of forgotten origins the other end has (S2.2).
             start: start.unwrap_or(0).max(channel.versions.floor() + 1),
-            expired_before: keep.map_or(0, |it| it.expired_before(cx.now.unix)),
+            expired_before: cx.expired_before(keep),
             since: sync.peer_ids(),
             stubs: Some(self.max_payload),
             ..Fetch::with_purpose(purpose, channel.name.clone())
@@ -215,9 +214,8 @@ impl Link {
     /// Sends an answer, and decides how its channel continues.
     fn finish_turn(&mut self, cx: &mut Context, turn: Turn, batch: &mut Batch) -> Option<()> {
         let (group, mut answer) = (turn.group, turn.answer?);
+        let latest = self.latest_position(cx); // F1.6
         let (sync, channel) = (self.channels.get_mut(&group)?, cx.channels.get(group)?);
-        // F1.6: the window corrects such dates, and the archive follows it.
-        let latest = cx.now.unix.saturating_add(AHEAD_MAX);
         if let Some(ahead) = answer.messages.iter().position(|it| it.record.ts > latest) {
             answer.messages.truncate(ahead);
             answer.progress = Progress::Failed;

@@ -6,7 +6,6 @@ use alloc::vec::Vec;
 use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
 use crate::channel::{Mark, Noticed};
 use crate::context::Context;
-use crate::history::calendar::is_ahead;
 use crate::history::wire::HistoryFrame;
 use crate::history::{IdRange, Loss, Output};
 use crate::peering::links::channel_sync::ChannelSync;
@@ -56,7 +55,7 @@ impl Link {
         if self.deletions.is_some()
             && let Some((sync, channel)) = self.channels.get_mut(&group).zip(cx.channels.get(group))
         {
-            let losses = channel.losses_for_link(cx.node_id, cx.now.unix);
+            let losses = channel.losses_for_link(cx.node_id, cx.clock.counter());
             losses.for_each(|(mark, is_guess)| sync.add_loss(mark, is_guess));
         }
     }
@@ -103,12 +102,10 @@ impl Links {
         if is_accepted || known == Some(loss.seq) {
             return None;
         }
-        // V5.3: F1.6 holds back only the messages that a wrong clock has dated, and not their losses.
-        let now = cx.trusted_now();
-        if is_ahead(loss.ts, now) {
-            loss.ts = loss.ts.min(now.unix.max(channel.last_ts));
+        // V5.3: F1.6 holds back only the messages that are far ahead, and not their losses.
+        if loss.ts > self.by_conn.get(&conn)?.latest_position(cx) {
+            loss.ts = loss.ts.min(cx.clock.counter());
         }
-        // This node may have corrected the date of the origin's previous message differently (S2.5).
         let previous = channel.versions.latest_ts(loss.origin);
         loss.ts = loss.ts.max(previous.unwrap_or(0));
         if known > Some(loss.seq) {

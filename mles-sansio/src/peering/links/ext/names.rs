@@ -173,7 +173,9 @@ impl Links {
         }
         let expiry = micros(cx.config.history_expiry);
         let expires = channel.expires_from().saturating_add(expiry);
-        let left = expires.checked_sub(cx.now.unix).filter(|it| *it > 0)?; // Z5.5
+        let left = expires
+            .checked_sub(cx.clock.counter())
+            .filter(|it| *it > 0)?; // Z5.5
         Some(cx.now.mono + Duration::from_micros(left))
     }
 

@@ -1,5 +1,6 @@
 //! Which extensions a link carries: those that both handshakes announce (spec: V5.1, V9.1, V10.1, Z5.1).
 
+use super::counter::SharedCounter;
 use super::history::DeletionSync;
 use super::parts::OutgoingParts;
 use crate::api::{ConnId, Frame, Violation};
@@ -17,6 +18,7 @@ impl Offers {
         let mut offers = Self {
             history,
             prefixes: history,
+            counter: history.then(|| cx.clock.counter()),
             ..Self::default()
         };
         if !history {
@@ -35,8 +37,14 @@ impl Links {
     /// `peer` is what the other end has announced.
     pub(crate) fn start_extensions(&mut self, cx: &mut Context, link: &mut Link, peer: Offers) {
         let own = Offers::of_node(cx);
-        let lead = link.peer_clock.saturating_sub(cx.now.unix);
+        let counter = own.counter.and(peer.counter);
+        let lead = counter
+            .unwrap_or(link.peer_clock)
+            .saturating_sub(cx.clock.counter());
         cx.archive.peer_lead = cx.archive.peer_lead.max(lead);
+        link.counter = counter.map(|counter| SharedCounter::new(cx, counter));
+        cx.raise_counter(counter.unwrap_or(0)); // V8.5
+
         let shares_history = own.history && peer.history;
         *cx.archive.links_report_losses.get_or_insert(true) &= shares_history;
         link.deletions = shares_history.then(|| DeletionSync::new(cx));

@@ -490,7 +490,7 @@ fn request(cx: &mut Context, conn: ConnId, channel: &Name, query: Query) -> Fetc
         Purpose::Repair(conn, cx.archive.repair_requests),
         channel.clone(),
     );
-    fetch.expired_before = kept(cx, channel).map_or(0, |keep| keep.expired_before(cx.now.unix));
+    fetch.expired_before = cx.expired_before(kept(cx, channel));
     fetch.repair = Some(Box::new(query));
     let id = fetch.id;
     cx.emit_history(Output::Fetch(Box::new(fetch)));

@@ -52,7 +52,7 @@ impl Links {
                 fetch.since = channel.numbers_before_window();
                 // V5.6: the peer will not send what the archive has, so the archive must supply the window.
                 if channel.needs_refill(&cx.config) {
-                    fetch.ask_for_window(&cx.config, keep.expired_before(cx.now.unix));
+                    fetch.ask_for_window(&cx.config, cx.expired_before(Some(keep)));
                 }
                 cx.emit_history(Output::Fetch(Box::new(fetch)));
                 let requested = SurveyState::Requested(deadline);
@@ -72,7 +72,7 @@ impl Links {
             SurveyState::Done { .. } => {
                 link.note_losses(cx, group);
                 let start = channel.archive_start(is_upper_end);
-                Ok(start.map(|it| it.max(keep.expired_before(cx.now.unix))))
+                Ok(start.map(|it| it.max(cx.expired_before(Some(keep)))))
             }
         }
     }
@@ -98,7 +98,7 @@ impl Links {
     pub(crate) fn handle_survey(&mut self, cx: &mut Context, group: GroupId, it: Option<Survey>) {
         self.has_failed_survey |= it.is_none();
         let origins = cx.channels.origin_limit(group, &cx.config);
-        let node = (cx.node_id, origins, cx.now.unix);
+        let node = (cx.node_id, origins, cx.clock.counter());
         cx.channels.update(group, |channel| match it {
             Some(survey) => channel.apply_survey(survey, &cx.deletions, node),
             None => channel.archive.survey = SurveyState::Failed,

@@ -57,15 +57,6 @@ impl CatchUp {
         }
     }
 
-    /// A batch may have been selected by dates that no longer hold.
-    pub(crate) fn note_new_dates(&mut self, now: u64) {
-        self.plan.expired_before = self.plan.keep.map_or(0, |keep| keep.expired_before(now));
-        self.has_new_gap = true;
-        if let Some(feed) = &mut self.feed {
-            feed.has_gap = true;
-        }
-    }
-
     /// Adds the frames for one archived message.
     pub(super) fn add(
         &mut self,

@@ -105,7 +105,7 @@ fn pages(test: &mut ServerTest) -> Judged {
 fn positions(test: &mut ServerTest) -> Judged {
     let said = Conversation::of(test, 4)?;
     let third = &said.receipts[2];
-    for position in [third.id().to_owned(), time(third.ts())] {
+    for position in [third.id().to_owned(), time(third.date())] {
         has_page(test, &format!("before={position}"), &said.texts[..2])?;
     }
     Ok(())
@@ -162,9 +162,9 @@ fn finds(test: &ServerTest, searches: &[(&str, &[usize])]) -> Judged {
 
 fn since_a_time(test: &mut ServerTest) -> Judged {
     let said = Conversation::of(test, 3)?;
-    let (first, second) = (said.receipts[0].ts(), &said.receipts[1]);
+    let (first, second) = (said.receipts[0].date(), &said.receipts[1]);
     for (since, from) in [
-        (time(second.ts()), 1),
+        (time(second.date()), 1),
         (date(first.saturating_sub(DAY)), 0),
         (date(first.saturating_add(2 * DAY)), 3),
         ("7d".to_owned(), 0),

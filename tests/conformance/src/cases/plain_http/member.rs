@@ -33,6 +33,10 @@ impl Enveloped {
     }
 
     pub(crate) fn ts(&self) -> u64 {
+        self.envelope["position"].as_u64().unwrap_or(self.date()) // V8.2
+    }
+
+    pub(crate) fn date(&self) -> u64 {
         self.envelope["ts"].as_u64().unwrap_or_default()
     }
 

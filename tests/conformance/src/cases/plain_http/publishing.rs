@@ -255,7 +255,7 @@ fn answer(test: &mut ServerTest) -> Judged {
             &format!("the id {:?}", entry.id()),
         )?;
         check(answer["kind"] == kind, &format!("the kind {kind:?}"))?;
-        let is_time = is_time_near(answer["time"].as_str().unwrap_or_default(), entry.ts());
+        let is_time = is_time_near(answer["time"].as_str().unwrap_or_default(), entry.date());
         check(is_time, "the message's time in UTC with six decimals")?;
     }
     Ok(())

@@ -65,7 +65,7 @@ fn describes(line: &Value, receipt: &Enveloped, message: &Message, is_replay: bo
         expected["base64"] = json!(BASE64.encode(&message.payload));
     }
     let mut fields = expected.as_object().into_iter().flatten();
-    let has_time = is_time_near(line["time"].as_str().unwrap_or_default(), receipt.ts());
+    let has_time = is_time_near(line["time"].as_str().unwrap_or_default(), receipt.date());
     holds(
         has_time && fields.all(|(name, value)| line[name] == *value),
         format!("a line with {expected} and the time"),

@@ -16,7 +16,7 @@ use super::write::Tables;
 use crate::history::base::health::{Figures, Salvaged};
 use crate::history::file::payload_file::Flaw;
 use crate::history::file::payloads::FileId;
-use crate::history::file::tables::kept::{has_archive, key};
+use crate::history::file::tables::kept::key;
 use crate::history::file::trouble::Trouble;
 
 /// A loss that leaves the operator nothing to remove causes a warning for this long.
@@ -27,9 +27,6 @@ const NAMED_MAX: usize = 5;
 
 /// The number of archived messages of each channel. It reads a whole index.
 pub(crate) fn count_messages(connection: &Connection) -> Result<BTreeMap<String, u64>, Trouble> {
-    if !has_archive(connection)? {
-        return Ok(BTreeMap::new());
-    }
     let mut select = connection.prepare("SELECT name, (SELECT count(*) FROM archived WHERE channel = kept.id) FROM kept WHERE bytes > 0")?;
     let rows = select.query_map([], |row| Ok((row.get(0)?, row.get::<_, i64>(1)? as u64)))?;
     Ok(rows.collect::<Result<_, _>>()?)
@@ -62,7 +59,8 @@ impl Archive {
             ..Figures::default()
         };
         let mut select = connection.prepare_cached(
-            "SELECT name, bytes, (SELECT min(ts) FROM archived WHERE channel = kept.id) FROM kept WHERE bytes > 0",
+            "SELECT name, bytes, (SELECT ifnull(date, ts) FROM archived WHERE channel = kept.id ORDER BY ts LIMIT 1) \
+             FROM kept WHERE bytes > 0",
         )?;
         for row in select.query_map([], |row| <(String, i64, Option<i64>)>::try_from(row))? {
             let (name, bytes, oldest) = row?;

@@ -11,7 +11,7 @@ use crate::history::base::changes::Stored;
 use crate::history::file::checksum;
 use crate::history::file::payloads::{FileId, INLINE_MAX};
 use crate::history::file::sql::{bind_row, payload_value};
-use crate::history::file::tables::stamps;
+use crate::history::file::tables::{running, stamps};
 use crate::history::file::trouble::Trouble;
 
 /// The messages that one statement adds. Each statement has to open the table and its indexes.
@@ -118,6 +118,9 @@ impl Tables<'_> {
     /// Adds the channel and the origin of a message if they are new. Returns the id of the channel.
     fn prepare(&mut self, stored: &Stored) -> Result<i64, Trouble> {
         let record = &stored.record;
+        if self.last_origin.is_none() {
+            running::release_ids(self.connection)?;
+        }
         if self.last_origin.replace(record.origin) != Some(record.origin) {
             let origin = params![record.id().server as i64, record.origin.0.to_be_bytes()];
             // A salvage pads an id that it can't recover with zeros.
@@ -130,9 +133,9 @@ impl Tables<'_> {
 }
 
 fn statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file, file_checksum, stamp) VALUES {values}"
+        "INSERT OR IGNORE INTO archived (channel, server, seq, uid, sent, size, payload, checksum, ts, who, has_file, file_checksum, stamp, date) VALUES {values}"
     )
 }
 
@@ -163,6 +166,7 @@ fn bind(
             .and_then(|apart| apart.checksum)
             .map_or(Null, |checksum| Integer(checksum.into())),
         stamps::value(stored),
+        stamps::date_value(stored),
     ];
     values[7] = Integer(checksum::of(&values[..7]));
     bind_row(insert, row, &values)

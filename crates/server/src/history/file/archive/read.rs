@@ -38,6 +38,8 @@ pub(crate) struct Channel<'a> {
     findings: Option<&'a Findings>,
 }
 
+const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp, date";
+
 /// The id of a channel that has no rows.
 const MISSING: i64 = -1;
 
@@ -101,7 +103,13 @@ impl<'a> Channel<'a> {
             ValueRef::Null | Integer(_) | ValueRef::Real(_) | ValueRef::Blob(_) => None,
         };
         let stamp = stamps::parse(row.get_ref(9)?, entry.ts).ok_or_else(damaged)?;
-        let mut message = Archived::from(Record { entry, sent, stamp });
+        let other_date = stamps::parse_date(row.get_ref(10)?, entry.ts);
+        let mut message = Archived::from(Record {
+            entry,
+            sent,
+            stamp,
+            other_date,
+        });
         message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
             let has_file: Option<bool> = row.get(8)?;
@@ -177,13 +185,7 @@ impl Rows for Channel<'_> {
     type Error = Trouble;
 
     fn scan(&self, scan: Scan, visit: Visitor<'_>) -> Result<(), Trouble> {
-        let checksum = checksum::column(self.connection, "archived")?;
-        let stamp = stamps::column(self.connection, "archived")?;
-        let mut select = self.select(
-            &format!("ts, server, seq, uid, sent, size, payload, {checksum}, has_file, {stamp}"),
-            scan,
-            "",
-        )?;
+        let mut select = self.select(COLUMNS, scan, "")?;
         let mut rows = select.raw_query();
         // Only a catch-up reads many messages of one channel, and drops them soon.
         let copy = |payload: &[u8]| match scan.is_backward || !scan.is_by_id {
@@ -197,16 +199,13 @@ impl Rows for Channel<'_> {
     }
 
     fn scan_late(&self, scan: Scan, floor: u64, visit: Visitor<'_>) -> Result<(), Trouble> {
-        if !self.connection.column_exists(None, "archived", "stamp")? {
-            return Ok(());
-        }
         let (compare, order) = if scan.is_backward {
             ("<=", "DESC")
         } else {
             (">=", "")
         };
         let mut select = self.connection.prepare_cached(&format!(
-            "SELECT ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp FROM archived \
+            "SELECT {COLUMNS} FROM archived \
              WHERE channel = ? AND stamp NOT NULL AND (stamp, server, seq) {compare} (?, ?, ?) AND +ts >= ? AND stamp > +ts \
              ORDER BY stamp {order}, server {order}, seq {order}"
         ))?;
@@ -219,9 +218,8 @@ impl Rows for Channel<'_> {
     }
 
     fn removed_stamp(&self) -> Result<u64, Trouble> {
-        let stamp = stamps::column(self.connection, "kept")?;
-        let select = format!("SELECT ifnull(max({stamp}), 0) FROM kept WHERE id = ?");
-        let mut select = self.connection.prepare_cached(&select)?;
+        let select = "SELECT ifnull(max(stamp), 0) FROM kept WHERE id = ?";
+        let mut select = self.connection.prepare_cached(select)?;
         Ok(select.query_row([self.id], |row| number(row, 0))?)
     }
 

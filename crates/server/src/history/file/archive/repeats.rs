@@ -10,11 +10,6 @@ use super::notes::{HAS_REPEATS, note, noted};
 use crate::history::file::tables::kept::channel_id;
 use crate::history::file::trouble::Trouble;
 
-/// Each row names a message, and the copy that has arrived first.
-pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS repeat (channel INTEGER NOT NULL, server INTEGER NOT NULL, \
-    seq INTEGER NOT NULL, first_server INTEGER NOT NULL, first_seq INTEGER NOT NULL, \
-    PRIMARY KEY (channel, server, seq)) WITHOUT ROWID";
-
 /// The first copy is searched among this many messages before a repeat, and as many after it.
 const SEARCHED: i64 = 10_000;
 
@@ -158,9 +153,6 @@ pub(crate) fn take_copies(
     connection: &Connection,
     deletions: &[Deletion],
 ) -> Result<Vec<Deletion>, Trouble> {
-    if !connection.table_exists(None, "repeat")? {
-        return Ok(Vec::new());
-    }
     let take = "DELETE FROM repeat WHERE channel = ?1 AND (first_server, first_seq) IN (\
         SELECT first_server, first_seq FROM repeat WHERE channel = ?1 AND (\
         server = ?2 AND seq BETWEEN ?3 AND ?4 OR first_server = ?2 AND first_seq BETWEEN ?3 AND ?4)) \
@@ -240,9 +232,6 @@ fn id_at(row: &Row<'_>, column: usize) -> rusqlite::Result<EntryId> {
 
 /// The repeats of a channel whose first copies still exist.
 pub(super) fn read(connection: &Connection, channel: i64) -> Result<BTreeSet<EntryId>, Trouble> {
-    if !connection.table_exists(None, "repeat")? {
-        return Ok(BTreeSet::new());
-    }
     let select = format!("SELECT server, seq FROM repeat WHERE channel = ? AND {HAS_FIRST}");
     let mut select = connection.prepare_cached(&select)?;
     let ids = select.query_map([channel], |row| id_at(row, 0))?;

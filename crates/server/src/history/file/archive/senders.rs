@@ -10,9 +10,6 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::history::file::trouble::Trouble;
 
-/// Earlier programs ignore the table.
-pub(super) const TABLE: &str = "CREATE TABLE IF NOT EXISTS sender (channel INTEGER NOT NULL, sender INTEGER NOT NULL, \
-    low INTEGER NOT NULL, high INTEGER NOT NULL, ts INTEGER NOT NULL, PRIMARY KEY (channel, sender)) WITHOUT ROWID";
 /// The node remembers this many senders (E3.5).
 const SENDERS_MAX: i64 = 8192;
 
@@ -88,9 +85,6 @@ pub(crate) fn read(
     connection: &Connection,
     senders: &mut Vec<(Name, Sent)>,
 ) -> Result<(), Trouble> {
-    if !connection.table_exists(None, "sender")? {
-        return Ok(());
-    }
     let mut select = connection.prepare(
         "SELECT name, sender, high FROM sender JOIN kept ON kept.id = channel ORDER BY ts",
     )?;

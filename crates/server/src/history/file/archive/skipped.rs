@@ -10,11 +10,6 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::tombstones::{self, checksum_of};
 use crate::history::file::trouble::Trouble;
 
-/// The key begins with the server, so that a salvage cannot mistake these rows for tombstones.
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS skipped (channel TEXT NOT NULL, server INTEGER NOT NULL, \
-    high INTEGER NOT NULL, low INTEGER NOT NULL, ts INTEGER NOT NULL, checksum INTEGER NOT NULL, \
-    PRIMARY KEY (server, channel, high)) WITHOUT ROWID";
-
 /// The first number that a range's first row skips, and that row's time. Any later hole might reach back that far.
 const BEFORE_RANGE: &str = "SELECT low, ts FROM (SELECT channel, ts, \
     (SELECT ifnull(max(seq), 0) + 1 FROM archived WHERE channel = head.channel AND server = ?2 AND seq < ?3) AS low \
@@ -37,7 +32,6 @@ pub(crate) fn record(connection: &Connection, deletion: &Deletion) -> Result<(),
         .optional()?;
     if let Some((low, ts)) = found.filter(|(low, _)| *low <= high) {
         let sum = checksum_of(channel, [server, low, high, ts]);
-        connection.prepare_cached(TABLE)?.execute([])?;
         connection
             .prepare_cached("INSERT OR IGNORE INTO skipped VALUES (?, ?, ?, ?, ?, ?)")?
             .execute(params![channel, server, high, low, ts, sum])?;
@@ -51,9 +45,6 @@ pub(crate) fn find(
     channel: &str,
     id: EntryId,
 ) -> Result<Option<u64>, Trouble> {
-    if !connection.table_exists(None, "skipped")? {
-        return Ok(None);
-    }
     let select = "SELECT low, high, ts, checksum FROM skipped WHERE channel = ? AND server = ? AND high >= ? \
         ORDER BY high LIMIT 1";
     let (server, number) = (id.server as i64, id.number as i64);

@@ -98,9 +98,20 @@ impl Fixture {
         }
     }
 
+    /// Restarts as if the archive had had all its messages, and the counter this position, some running time ago.
+    fn after_running(self, time: u64, position: u64) -> Self {
+        let now = self.now;
+        let notes = format!(
+            "DELETE FROM running; INSERT INTO running SELECT 0, {position}, max(id) FROM archived; \
+             INSERT INTO running SELECT {time}, {now}, max(id) FROM archived"
+        );
+        connect(&self.path).unwrap().execute_batch(&notes).unwrap();
+        self.restart()
+    }
+
     /// Begins a transaction with these messages and holes.
     fn prepare(&mut self, messages: Vec<Stored>, holes: Vec<Loss>) {
-        self.database.begin(&[]).unwrap();
+        self.database.begin().unwrap();
         let turn = Turn {
             messages,
             ..Turn::default()
@@ -222,7 +233,7 @@ fn old_messages_expire_in_small_transactions() {
     let hidden = archive.fetch(r#""start":0"#, &[]);
     assert_eq!((ids(&hidden), hidden.has_hole), (vec![(1, 2502)], true));
 
-    let mut archive = archive.restart();
+    let mut archive = archive.after_running(7 * DAY, old + 2501);
     assert_eq!(archive.add(Vec::new(), Vec::new()), 3);
     let left = ["room", "config", "log"].map(|channel| archive.numbers(channel));
     assert_eq!(left, [vec![2502], vec![2], vec![1, 2]]);
@@ -232,24 +243,32 @@ fn old_messages_expire_in_small_transactions() {
     assert!(!archive.fetch(r#""last":50"#, &[]).has_hole);
 }
 
+/// V8.6
 #[test]
-fn a_wrong_clock_deletes_nothing_at_once() {
+fn only_running_time_deletes_a_message() {
     let mut archive = Fixture::new(&[("", "7d")], 1 << 30);
+    let old = archive.now - 400 * DAY;
+    archive.add(vec![message("room", (1, 1), old, 10)], Vec::new());
+    for (days, left) in [(6, vec![1]), (7, vec![])] {
+        archive = archive.after_running(days * DAY, old);
+        archive.add(Vec::new(), Vec::new());
+        assert_eq!(archive.numbers("room"), left);
+    }
+}
+
+/// V8.6
+#[test]
+fn a_new_row_does_not_inherit_the_age_of_a_removed_one() {
+    let mut archive = Fixture::new(&[("", "7d")], 1 << 30);
+    let old = archive.now - 400 * DAY;
+    archive.add(vec![message("room", (1, 1), old, 10)], Vec::new());
+    archive = archive.after_running(7 * DAY, old);
     archive.add(Vec::new(), Vec::new());
-    let last_run = archive.now - 400 * DAY;
-    archive.add(vec![message("room", (1, 1), last_run, 10)], Vec::new());
-    let set = |archive: &Fixture, name: &str, value: u64| {
-        let update = format!("UPDATE guard SET value = {value} WHERE name = '{name}'");
-        assert_eq!(connect(&archive.path).unwrap().execute(&update, []), Ok(1));
-    };
-    set(&archive, "clock", last_run);
-    let mut archive = archive.restart();
+    archive.add(vec![message("room", (2, 1), old, 10)], Vec::new());
+
+    archive = archive.restart();
     archive.add(Vec::new(), Vec::new());
     assert_eq!(archive.numbers("room"), [1]);
-    set(&archive, "waited", 24 * 60 * 60);
-    let mut archive = archive.restart();
-    archive.add(Vec::new(), Vec::new());
-    assert!(archive.numbers("room").is_empty());
 }
 
 /// Each camera is smaller than the family's channel, but together they are larger.
@@ -326,7 +345,7 @@ fn a_refused_message_is_archived_from_the_window_when_there_is_room() {
         if lost > 0 {
             changes.add_loss("room".into(), origin(1), (lost, lost));
         }
-        archive.database.begin(&[]).unwrap();
+        archive.database.begin().unwrap();
         archive.database.insert(&photos[lost as usize..]).unwrap();
         archive.database.apply(&Turn::default(), &changes).unwrap();
         archive.database.commit().unwrap();
@@ -446,7 +465,7 @@ fn a_hole_shrinks_to_what_the_window_lacks_too() {
         archive.add(vec![numbered(1)], vec![last.clone()]);
         let (database, mut changes) = (&mut archive.database, Changes::default());
         changes.add_loss("room".into(), origin(1), (lost, lost));
-        database.begin(&[]).unwrap();
+        database.begin().unwrap();
         database
             .insert(&Vec::from_iter((lost + 1..=5).map(numbered)))
             .unwrap();

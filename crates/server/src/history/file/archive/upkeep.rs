@@ -3,21 +3,18 @@
 use std::collections::{BTreeMap, BinaryHeap};
 use std::time::{Duration, Instant};
 
-use mles_sansio::Name;
 use mles_sansio::access::ReservedName;
 use mles_sansio::history::Retention;
+use mles_sansio::{EntryId, Name};
 
-use super::guard::{Guard, Verdict, is_sudden};
+use super::guard::{Guard, is_sudden};
 use super::notes::{FULL_AT, FULL_BYTES, note};
 use super::room::{reserve_start, spared};
 use super::write::Tables;
 use crate::history::config::ArchiveSettings;
 use crate::history::file::payloads::INLINE_MAX;
+use crate::history::file::tables::running::{self, INTERVAL as SWEEP_INTERVAL};
 use crate::history::file::trouble::Trouble;
-
-/// Time between two searches for expired messages. Clients never see these anyway (V4.2). Together with
-/// a scrub, it takes less than an hour.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(45 * 60);
 
 /// An archive above its limit shrinks to this much below it, so that not every commit has to choose channels.
 const SLACK_PART: i64 = 256;
@@ -35,7 +32,7 @@ pub(super) struct Upkeep {
     /// The running time up to which the guard has counted.
     counted_until: Option<Instant>,
     /// Channels that may have expired messages.
-    expiring: Vec<(i64, Retention)>,
+    expiring: Vec<(i64, Expiry)>,
     /// The size of all kept channels and its limit, in bytes.
     size: i64,
     limit: i64,
@@ -47,6 +44,14 @@ pub(super) struct Upkeep {
     is_shrinking: bool,
     has_warned_of_delay: bool,
     has_warned_of_size: bool,
+}
+
+/// The messages of a channel that have to go.
+#[derive(Clone, Copy, Debug)]
+enum Expiry {
+    AllButNewest,
+    /// This one, and the earlier ones of its server.
+    UpTo(EntryId),
 }
 
 /// A row of the table `kept`.
@@ -83,7 +88,11 @@ impl Upkeep {
             .map(|at| at + SWEEP_INTERVAL)
     }
 
-    /// Removes up to `rows` messages. After a sweep, it returns the time before which each channel has expired.
+    pub(super) fn is_sweep_due(&self, now: Instant) -> bool {
+        self.swept_at.is_none_or(|at| at + SWEEP_INTERVAL <= now)
+    }
+
+    /// Removes up to `rows` messages. After a sweep, it returns the position before which each channel has expired.
     pub(super) fn run(
         &mut self,
         tables: &mut Tables<'_>,
@@ -91,16 +100,13 @@ impl Upkeep {
         mut rows: usize,
     ) -> Result<Vec<(Name, u64)>, Trouble> {
         let mut cutoffs = Vec::new();
-        if self
-            .swept_at
-            .is_none_or(|at| at + SWEEP_INTERVAL <= tables.files.machine.now())
-        {
+        if self.is_sweep_due(tables.files.machine.now()) {
             cutoffs = self.sweep(tables, settings)?;
         }
         while rows > 0
-            && let Some(&(channel, retention)) = self.expiring.last()
+            && let Some(&(channel, expiry)) = self.expiring.last()
         {
-            let removed = expire(tables, channel, retention, rows)?;
+            let removed = expire(tables, channel, expiry, rows)?;
             self.has_expired |= removed > 0;
             if removed < rows {
                 self.expiring.pop();
@@ -164,12 +170,10 @@ impl Upkeep {
         let waits =
             |it: &Kept| it.bytes > 0 && it.wanted.is_some_and(|new| is_sudden(it.accepted, new));
         let mut guard = Guard::load(tables, settings)?;
-        let verdict = guard.check(settings, (tables.now, elapsed), channels.iter().any(waits));
+        let delay = guard.check(settings, elapsed, channels.iter().any(waits));
         guard.store(tables)?;
-        self.warn_of_delay(verdict);
-        if !verdict.distrusts_clock {
-            forget_empty_channels(tables)?;
-        }
+        self.warn_of_delay(delay);
+        forget_empty_channels(tables)?;
         super::senders::prune(tables.connection)?;
         super::repeats::prune(tables.connection)?;
         self.limit = i64::try_from(guard.bytes).unwrap_or(i64::MAX);
@@ -193,37 +197,40 @@ impl Upkeep {
             let Some(wanted) = channel.wanted else {
                 continue;
             };
-            if wanted != channel.accepted && (verdict.delay.is_none() || !waits(channel)) {
+            if wanted != channel.accepted && (delay.is_none() || !waits(channel)) {
                 tables.set_retention(channel.id, wanted)?;
                 channel.accepted = wanted;
             }
-            let cutoff = channel.accepted.expired_before(tables.now);
-            if cutoff > 0 && verdict.distrusts_clock || channel.accepted == Retention::Forever {
-                continue;
+            let (position, arrival) = match channel.accepted {
+                Retention::For(age) => match running::ago(tables.connection, age)? {
+                    Some(note) => note,
+                    None => continue,
+                },
+                Retention::Off => (i64::MAX, i64::MAX),
+                Retention::Latest => {
+                    self.expiring.push((channel.id, Expiry::AllButNewest));
+                    continue;
+                }
+                Retention::Forever | _ => continue,
+            };
+            let ends = tables.newest_ids(channel.id, position, arrival)?;
+            self.expiring
+                .extend(ends.into_iter().map(|end| (channel.id, Expiry::UpTo(end))));
+            if (0..i64::MAX).contains(&position) {
+                cutoffs.push((channel.name.clone(), position as u64 + 1));
             }
-            if channel.bytes > 0 {
-                self.expiring.push((channel.id, channel.accepted));
-            }
-            cutoffs.extend((cutoff > 0).then(|| (channel.name.clone(), cutoff)));
         }
         Ok(cutoffs)
     }
 
-    fn warn_of_delay(&mut self, verdict: Verdict) {
-        let has_warned = std::mem::replace(&mut self.has_warned_of_delay, verdict.delay.is_some());
-        let Some(delay) = verdict.delay.filter(|_| !has_warned) else {
-            return;
-        };
-        let hours = delay.as_secs().div_ceil(60 * 60);
-        match verdict.distrusts_clock {
-            true => tracing::warn!(
-                "--keep: the date has advanced by more than two days since this server last ran, so it deletes no \
-                 expired messages for {hours} hours; if the date is wrong, correct it before then"
-            ),
-            false => tracing::warn!(
-                "--keep: the settings now keep less than before, so the server waits {hours} hours before it deletes \
-                 those messages; if that is a mistake, correct --keep or --keep-bytes before then"
-            ),
+    fn warn_of_delay(&mut self, delay: Option<Duration>) {
+        let has_warned = std::mem::replace(&mut self.has_warned_of_delay, delay.is_some());
+        if let Some(delay) = delay.filter(|_| !has_warned) {
+            tracing::warn!(
+                "--keep: the settings now keep less than before, so the server waits {} hours before it deletes \
+                 those messages; if that is a mistake, correct --keep or --keep-bytes before then",
+                delay.as_secs().div_ceil(60 * 60)
+            );
         }
     }
 
@@ -294,7 +301,8 @@ fn bytes_of(tables: &Tables<'_>, matches: fn(&Kept) -> bool) -> Result<i64, Trou
 fn forget_empty_channels(tables: &Tables<'_>) -> Result<(), Trouble> {
     let empty = "SELECT id FROM kept WHERE bytes = 0 \
                  AND NOT EXISTS (SELECT 1 FROM hole WHERE channel = kept.id AND found > ?)";
-    let recent = [tables.now.saturating_sub(HOLE_LIFETIME.as_micros() as u64) as i64];
+    let recent =
+        [running::ago(tables.connection, HOLE_LIFETIME)?.map_or(0, |(position, _)| position)];
     tables.execute(
         &format!("DELETE FROM hole WHERE channel IN ({empty})"),
         recent,
@@ -329,17 +337,14 @@ fn kept_channels(tables: &Tables<'_>) -> Result<Vec<Kept>, Trouble> {
 fn expire(
     tables: &mut Tables<'_>,
     channel: i64,
-    retention: Retention,
+    expiry: Expiry,
     most: usize,
 ) -> Result<usize, Trouble> {
-    if retention == Retention::Latest {
+    let Expiry::UpTo(end) = expiry else {
         return tables.expire_all_but_newest(channel, most as i64);
-    }
-    let before = match retention == Retention::Off {
-        true => i64::MAX,
-        false => retention.expired_before(tables.now) as i64,
     };
-    let rows = tables.oldest(channel, before, most as i64)?;
+    let values = [channel, end.server as i64, end.number as i64, most as i64];
+    let rows = tables.rows("AND server = ? AND seq <= ? ORDER BY seq LIMIT ?", values)?;
     tables.expire(channel, &rows)?;
     Ok(rows.len())
 }

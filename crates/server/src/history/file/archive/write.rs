@@ -211,7 +211,7 @@ impl<'a> Tables<'a> {
 
     /// Records that any channel may lack messages from before now, or up to `latest` if that is later.
     pub(super) fn add_unknown_hole(&self, latest: Option<u64>) -> Result<(), Trouble> {
-        // The lost messages follow the stored ones, whose dates may not be corrected yet. A damaged archive gets the hole
+        // The lost messages follow the stored ones. A damaged archive gets the hole
         // all the same.
         let stored = latest_archived(self.connection, i64::MAX).unwrap_or(0);
         let (server, number) = (0, self.now.max(stored).max(latest.unwrap_or(0)));
@@ -281,6 +281,23 @@ impl<'a> Tables<'a> {
             "AND ts < ? ORDER BY ts, server, seq LIMIT ?",
             [channel, before, most],
         )
+    }
+
+    /// The last message of each server among the rows up to a position and an id.
+    pub(super) fn newest_ids(
+        &self,
+        channel: i64,
+        position: i64,
+        id: i64,
+    ) -> Result<Vec<EntryId>, Trouble> {
+        let select = "SELECT server, max(seq) FROM archived INDEXED BY archived_by_time \
+            WHERE channel = ? AND ts <= ? AND id <= ? GROUP BY server";
+        let mut select = self.connection.prepare_cached(select)?;
+        let ids = select.query_map([channel, position, id], |row| {
+            let (server, number) = (row.get::<_, i64>(0)? as u64, row.get::<_, i64>(1)? as u64);
+            Ok(EntryId { server, number })
+        })?;
+        Ok(ids.collect::<Result<_, _>>()?)
     }
 
     fn remove(&mut self, channel: i64, row: &Row) -> Result<(), Trouble> {
@@ -353,10 +370,10 @@ impl<'a> Tables<'a> {
 
     /// The time of a channel's oldest message.
     pub(super) fn oldest_time(&self, channel: i64) -> Result<Option<u64>, Trouble> {
-        let select = "SELECT ts FROM archived WHERE channel = ? ORDER BY ts LIMIT 1";
+        let select = "SELECT ifnull(date, ts) FROM archived WHERE channel = ? ORDER BY ts LIMIT 1";
         let mut select = self.connection.prepare_cached(select)?;
-        let ts: Option<i64> = select.query_row([channel], |row| row.get(0)).optional()?;
-        Ok(ts.map(|ts| ts as u64))
+        let date: Option<i64> = select.query_row([channel], |row| row.get(0)).optional()?;
+        Ok(date.map(|date| date as u64))
     }
 }
 

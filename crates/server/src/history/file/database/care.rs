@@ -23,7 +23,7 @@ impl Database {
 
     /// Gives the archive what only the window's table has. The backlog must be empty.
     pub(crate) fn adopt_window(&mut self) -> Result<(), Trouble> {
-        self.begin(&[])?;
+        self.begin()?;
         if let Some(archive) = &mut self.archive {
             archive.adopt_window(&self.connection)?;
             self.require_room()?;
@@ -53,7 +53,7 @@ impl Database {
         &mut self,
         files: &[(PayloadFile, Verdict)],
     ) -> Result<u64, Trouble> {
-        self.begin(&[])?;
+        self.begin()?;
         let archive = self.archive.as_mut();
         let lost = archive.map_or(Ok(0), |archive| {
             archive.review_payloads(&self.connection, files)

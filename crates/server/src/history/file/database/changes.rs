@@ -12,7 +12,7 @@ use crate::history::file::archive::{Archive, senders};
 use crate::history::file::connection::BUSY_TIMEOUT;
 use crate::history::file::payloads::Files;
 use crate::history::file::pool::ReadPool;
-use crate::history::file::tables::{dates, deletions, kept, watches};
+use crate::history::file::tables::{deletions, kept, watches};
 use crate::history::file::trouble::Trouble;
 use crate::history::file::{closed, vacuum};
 
@@ -84,10 +84,15 @@ impl Database {
         }
         deletions::record_losses(connection, &changes.losses)?;
         watches::record(connection, &changes.watches)?;
-        changes
-            .time
-            .into_iter()
-            .try_for_each(|time| dates::record(connection, time))?;
+        let is_due = |archive: &Archive| archive.is_sweep_due();
+        if self
+            .archive
+            .as_ref()
+            .map_or(self.running.is_due(self.machine.now()), is_due)
+        {
+            self.running.note(connection, &self.machine)?;
+        }
+
         let mut expired = Vec::new();
         if let Some(archive) = &mut self.archive {
             archive.add(connection, turn, changes, |it| {

@@ -44,6 +44,7 @@ impl Database {
                     ));
                 }
                 self.last_id += 1;
+                self.running.highest = self.running.highest.max(stored.record.ts);
                 self.window_bytes += stored.record.cost();
                 let entry = &stored.record;
                 let payload = payload_value(entry.frame.kind, &entry.frame.payload);
@@ -63,6 +64,7 @@ impl Database {
                     ValueRef::Integer(entry.ts as i64),
                     stored.who.as_deref().into(),
                     stamps::value(stored),
+                    stamps::date_value(stored),
                 ];
                 values[6] = ValueRef::Integer(checksum::of(&values[..6]));
                 bind_row(&mut insert, row, &values)?;
@@ -118,8 +120,8 @@ impl Database {
 }
 
 fn insert_statement(rows: usize) -> String {
-    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
+    let values = vec!["(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"; rows].join(", ");
     format!(
-        "INSERT OR ROLLBACK INTO entry (channel, origin, seq, uid, sent, payload, checksum, id, ts, who, stamp) VALUES {values}"
+        "INSERT OR ROLLBACK INTO entry (channel, origin, seq, uid, sent, payload, checksum, id, ts, who, stamp, date) VALUES {values}"
     )
 }

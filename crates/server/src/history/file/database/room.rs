@@ -34,7 +34,7 @@ impl Database {
     /// Gives back the space that a refused transaction has taken in the log.
     pub(crate) fn release_log(&mut self) -> Result<(), Trouble> {
         self.flusher.wait()?;
-        self.begin(&[])?;
+        self.begin()?;
         let cut = self
             .flusher
             .frames()

@@ -89,7 +89,7 @@ fn turn(dates: impl IntoIterator<Item = u64>) -> Turn {
 fn filled(folder: &TestDir, dates: impl IntoIterator<Item = u64>) -> Database {
     let turn = turn(dates);
     let mut database = open_on(folder, Arc::new(TightDisk(u64::MAX)));
-    database.begin(&[]).unwrap();
+    database.begin().unwrap();
     database.insert(&turn.messages).unwrap();
     database.apply(&turn, &Changes::default()).unwrap();
     database.commit().unwrap();
@@ -106,7 +106,7 @@ fn prepare(database: &mut Database, range: Option<(u64, u64)>) {
         deletions: Vec::from_iter(range.map(deletion)),
         ..Changes::default()
     };
-    database.begin(&[]).unwrap();
+    database.begin().unwrap();
     database.apply(&Turn::default(), &changes).unwrap();
 }
 
@@ -163,7 +163,7 @@ fn a_refused_transaction_gives_its_space_back() {
     database.connection.execute_batch(change).unwrap();
     let committed = database.sizes();
 
-    database.begin(&[]).unwrap();
+    database.begin().unwrap();
     let refused = database.insert(&turn(1..=2000).messages);
     assert!(matches!(refused, Err(Trouble::Full)), "{refused:?}");
     database.roll_back();
@@ -295,7 +295,7 @@ fn add(database: &mut Database, messages: Vec<Stored>) {
         messages,
         ..Turn::default()
     };
-    database.begin(&[]).unwrap();
+    database.begin().unwrap();
     database.insert(&turn.messages).unwrap();
     database.apply(&turn, &Changes::default()).unwrap();
     database.commit().unwrap();
@@ -347,7 +347,7 @@ fn a_scrub_leaves_only_the_texts_that_are_not_deleted() {
         deletions: deleted.iter().map(deletion).collect(),
         ..Changes::default()
     };
-    database.begin(&[]).unwrap();
+    database.begin().unwrap();
     database.apply(&Turn::default(), &changes).unwrap();
     database.commit().unwrap();
     database.tidy().unwrap();
@@ -393,7 +393,7 @@ fn a_deletion_removes_every_copy_even_from_an_archive_without_the_table_of_repea
             );
         }
         if is_older {
-            let forget = "DROP TABLE repeat; DELETE FROM guard WHERE name = 'has_repeats'";
+            let forget = "DROP TABLE repeat; DELETE FROM guard WHERE name = 'has_repeats'; PRAGMA user_version = 2";
             database.connection.execute_batch(forget).unwrap();
             drop(database);
             database = open(&folder);

@@ -157,7 +157,7 @@ fn check_archived(
 ) -> Result<Option<i64>, Trouble> {
     let listed = |index: &str, key: &str| {
         format!(
-            "EXISTS (SELECT 1 FROM archived INDEXED BY {index} WHERE channel = this.channel AND {key} AND id = this.id)"
+            "EXISTS (SELECT 1 FROM main.archived INDEXED BY {index} WHERE channel = this.channel AND {key} AND id = this.id)"
         )
     };
     let mut select = connection.prepare_cached(&format!(

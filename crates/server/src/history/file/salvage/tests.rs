@@ -63,7 +63,7 @@ impl Fixture {
         database
             .open_archive(&settings, &Arc::new(ReadPool::new(&path)))
             .unwrap();
-        database.begin(&[]).unwrap();
+        database.begin().unwrap();
         database.insert(&[message(1000)]).unwrap();
         let turn = Turn {
             messages: (1..=1000).map(message).collect(),

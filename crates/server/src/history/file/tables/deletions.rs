@@ -25,11 +25,6 @@ const FIND: &str = "WITH RECURSIVE size (digits, span) AS \
         AND low BETWEEN ?3 - span AND ?3 AND high >= ?3 \
     ORDER BY low";
 
-/// Creates the tables, unless the file has them.
-pub(crate) fn add_tables(connection: &Connection) -> Result<(), Trouble> {
-    Ok(connection.execute_batch(include_str!("deletions.sql"))?)
-}
-
 /// `None` if the row is altered. The table has no checksum, but each record repeats the other columns.
 pub(crate) fn parse([channel, server, low, high, record]: [ValueRef<'_>; 5]) -> Option<Deletion> {
     let deletion = Deletion::parse(record.as_str().ok()?)?;
@@ -169,9 +164,6 @@ pub(crate) fn read_deletions(
     connection: &Connection,
     deletions: &mut Vec<Deletion>,
 ) -> Result<(), Trouble> {
-    if !connection.table_exists(None, "deletion")? {
-        return Ok(());
-    }
     let mut select = connection
         .prepare("SELECT channel, server, low, high, record FROM deletion ORDER BY rowid")?;
     let mut rows = select.query([])?;
@@ -182,9 +174,6 @@ pub(crate) fn read_deletions(
 }
 
 pub(crate) fn read_losses(connection: &Connection) -> Result<Vec<Loss>, Trouble> {
-    if !connection.table_exists(None, "lost")? {
-        return Ok(Vec::new());
-    }
     let mut select = connection.prepare("SELECT channel, origin, seq, ts FROM lost ORDER BY ts")?;
     let losses = select.query_map([], |row| {
         let parse = || {
@@ -211,7 +200,7 @@ mod tests {
 
     fn log_of(ranges: impl IntoIterator<Item = (u64, u64)>) -> Connection {
         let connection = Connection::open_in_memory().unwrap();
-        add_tables(&connection).unwrap();
+        crate::history::file::schema::migrate(&connection, 0).unwrap();
         let deletion =
             |(low, high)| Deletion::new("room".into(), IdRange::new(SERVER, low, high), 1);
         record(

@@ -8,9 +8,10 @@ use crate::history::file::trouble::Trouble;
 /// The channel of a hole that concerns all channels.
 pub(crate) const ALL_CHANNELS: i64 = 0;
 
-/// Whether a file has the tables of the archive.
+/// Whether a server has ever kept an archive in the file.
 pub(crate) fn has_archive(connection: &Connection) -> Result<bool, Trouble> {
-    Ok(connection.table_exists(None, "archived")?)
+    let select = "SELECT 1 FROM kept UNION ALL SELECT 1 FROM guard WHERE name = 'created'";
+    Ok(connection.prepare_cached(select)?.exists([])?)
 }
 
 pub(crate) fn channel_id(connection: &Connection, name: &str) -> Result<Option<i64>, Trouble> {
@@ -29,11 +30,8 @@ pub(crate) fn key(channel: i64, id: EntryId) -> [i64; 3] {
     [channel, id.server as i64, id.number as i64]
 }
 
-/// The latest date of an archived message up to `limit`, or 0.
+/// The highest position of an archived message up to `limit`, or 0.
 pub(crate) fn latest_archived(connection: &Connection, limit: i64) -> Result<u64, Trouble> {
-    if !has_archive(connection)? {
-        return Ok(0);
-    }
     let select = "SELECT ifnull(max((SELECT max(ts) FROM archived WHERE channel = kept.id AND ts <= ?)), 0) FROM kept";
     Ok(connection.query_row(select, [limit], |row| row.get(0).map(i64::unsigned_abs))?)
 }

@@ -8,9 +8,6 @@ use rusqlite::{Connection, params};
 
 use crate::history::file::trouble::Trouble;
 
-/// A file gets the table with its first watch. Earlier programs ignore it.
-const TABLE: &str = "CREATE TABLE IF NOT EXISTS watch (channel TEXT PRIMARY KEY, silent_since INTEGER) WITHOUT ROWID";
-
 pub(crate) fn record(
     connection: &Connection,
     watches: &HashMap<Name, Option<Watch>>,
@@ -18,7 +15,6 @@ pub(crate) fn record(
     if watches.is_empty() {
         return Ok(());
     }
-    connection.execute_batch(TABLE)?;
     let mut insert = connection.prepare_cached("INSERT OR REPLACE INTO watch VALUES (?, ?)")?;
     let mut delete = connection.prepare_cached("DELETE FROM watch WHERE channel = ?")?;
     for (channel, watch) in watches {
@@ -31,9 +27,6 @@ pub(crate) fn record(
 }
 
 pub(crate) fn read(connection: &Connection, watches: &mut Vec<Watch>) -> Result<(), Trouble> {
-    if !connection.table_exists(None, "watch")? {
-        return Ok(());
-    }
     let mut select = connection.prepare("SELECT channel, silent_since FROM watch")?;
     let mut rows = select.query([])?;
     while let Some(row) = rows.next()? {

@@ -15,23 +15,15 @@ use crate::history::file::trouble::Trouble;
 /// Bytes of a row of the window's table, besides payload and uid.
 pub(crate) const ROW_BYTES: u64 = 64;
 
+/// What [`record`] reads.
+pub(crate) const COLUMNS: &str =
+    "channel, origin, seq, ts, uid, payload, sent, checksum, stamp, date, who";
+
 /// The order in which entries are read.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Order {
     Written,
     Backwards,
-}
-
-/// Whether entries have a column. Files of earlier versions lack `sent` and `who`.
-pub(crate) fn has_column(connection: &Connection, name: &str) -> Result<bool, Trouble> {
-    let select = "SELECT 1 FROM pragma_table_info('entry') WHERE name = ?";
-    Ok(connection.prepare_cached(select)?.exists([name])?)
-}
-
-/// The expression that selects `sent`, even in a file without that column.
-pub(crate) fn sent_column(connection: &Connection) -> Result<&'static str, Trouble> {
-    let exists = has_column(connection, "sent")?;
-    Ok(if exists { "sent" } else { "NULL" })
 }
 
 pub(crate) fn read_entries(
@@ -48,9 +40,6 @@ pub(crate) fn read_entries(
         }
     }
     let mut uids = HashSet::new();
-    let sent = sent_column(connection)?;
-    let checksum = checksum::column(connection, "entry")?;
-    let stamp = stamps::column(connection, "entry")?;
     let mut result = Ok(());
     let visit = |row: &Row<'_>| -> rusqlite::Result<()> {
         let channel = row.get(0).ok().and_then(|id: i64| channels.get(&id));
@@ -69,7 +58,7 @@ pub(crate) fn read_entries(
         Order::Backwards => "DESC",
     };
     let mut select = connection.prepare(&format!(
-        "SELECT channel, origin, seq, ts, uid, payload, {sent}, {checksum}, {stamp} FROM entry ORDER BY id {direction}"
+        "SELECT {COLUMNS} FROM entry ORDER BY id {direction}"
     ))?;
     select.query_map([], visit)?.try_for_each(identity)?;
     result
@@ -83,25 +72,21 @@ fn is_intact(row: &Row<'_>) -> rusqlite::Result<bool> {
     ))
 }
 
-/// The row of the window's table with this id, in a file that a server has opened.
+/// The row of the window's table with this id.
 pub(crate) fn stored(
     connection: &Connection,
     id: i64,
     channel: &Name,
     uids: &mut HashSet<Name>,
 ) -> Result<Option<Stored>, Trouble> {
-    let checksum = checksum::column(connection, "entry")?;
-    let stamp = stamps::column(connection, "entry")?;
-    let select = format!(
-        "SELECT channel, origin, seq, ts, uid, payload, sent, {checksum}, who, {stamp} FROM entry WHERE id = ?"
-    );
+    let select = format!("SELECT {COLUMNS} FROM entry WHERE id = ?");
     let mut select = connection.prepare_cached(&select)?;
     let mut found = select.query_and_then([id], |row| {
         if !is_intact(row)? {
             return Err(Trouble::altered("entry"));
         }
-        let who = row.get_ref(8)?.as_str().ok().map(Name::from);
-        let stamp = row.get_ref(9)?;
+        let who = row.get_ref(10)?.as_str().ok().map(Name::from);
+        let stamp = row.get_ref(8)?;
         Ok(record(row, uids).map(|record| Stored {
             channel: channel.clone(),
             record: Record {
@@ -114,13 +99,14 @@ pub(crate) fn stored(
     found.next().unwrap_or(Ok(None))
 }
 
-/// The [`entry`] of a row, with the `sent` that follows its payload.
+/// The [`entry`] of a row, with its `sent` and its date.
 pub(crate) fn record(row: &Row<'_>, uids: &mut HashSet<Name>) -> Option<Record> {
-    let sent = row.get_ref(6).ok()?.as_str().ok().and_then(Sent::parse);
-    entry(row, uids).map(|entry| Record {
-        entry,
-        sent,
+    let entry = entry(row, uids)?;
+    Some(Record {
+        sent: row.get_ref(6).ok()?.as_str().ok().and_then(Sent::parse),
         stamp: 0,
+        other_date: stamps::parse_date(row.get_ref(9).ok()?, entry.ts),
+        entry,
     })
 }
 

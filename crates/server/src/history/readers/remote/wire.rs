@@ -5,6 +5,8 @@
 //! [`Query`]. Queries and answers start with a number for their kind. Servers of different versions share an archive, so
 //! a change needs a new kind.
 
+use std::num::NonZeroU64;
+
 use bytes::{Buf, Bytes};
 use mles_sansio::history::{Archived, Fetch, Position, Stub};
 use mles_sansio::internal::Found;
@@ -129,12 +131,26 @@ pub(crate) fn compose_answer(answer: &Answer) -> Vec<u8> {
             out.list(ids, Writer::id);
         }
     }
+    // Mles 0.6.0 ignores what follows an answer.
+    let messages: &[Archived] = match answer {
+        Answer::Scanned { messages, .. } | Answer::Fetched { messages, .. } => messages,
+        Answer::Found(Found::Message(message)) => std::slice::from_ref(message),
+        Answer::Found(_) | Answer::Unseen(_) => &[],
+    };
+    if messages
+        .iter()
+        .any(|message| message.record.other_date.is_some())
+    {
+        for message in messages {
+            out.numbers([message.record.other_date.map_or(0, NonZeroU64::get)]);
+        }
+    }
     out.0
 }
 
 pub(crate) fn parse_answer(body: Bytes) -> Option<Answer> {
     let mut input = Reader(body);
-    Some(match input.number()? {
+    let mut answer = match input.number()? {
         1 => Answer::Scanned {
             has_more: input.flag()?,
             messages: input.list(Reader::message)?,
@@ -153,7 +169,16 @@ pub(crate) fn parse_answer(body: Bytes) -> Option<Answer> {
         },
         6 => Answer::Unseen(input.list(Reader::id)?),
         _ => return None,
-    })
+    };
+    let messages: &mut [Archived] = match &mut answer {
+        Answer::Scanned { messages, .. } | Answer::Fetched { messages, .. } => messages,
+        Answer::Found(Found::Message(message)) => std::slice::from_mut(message),
+        Answer::Found(_) | Answer::Unseen(_) => &mut [],
+    };
+    for message in messages {
+        message.record.other_date = input.number().and_then(NonZeroU64::new);
+    }
+    Some(answer)
 }
 
 #[derive(Default)]
@@ -288,6 +313,7 @@ impl Reader {
             entry,
             sent,
             stamp: 0,
+            other_date: None,
         });
         let stub = |input: &mut Self| Some(Stub::new(input.number()?, input.flag()?));
         message.stub = self.list(stub)?.pop();

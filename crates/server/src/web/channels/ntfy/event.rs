@@ -21,6 +21,7 @@ pub(super) struct Message<'a> {
     pub(super) topic: &'a str,
     pub(super) id: EntryId,
     pub(super) ts: u64,
+    pub(super) date: u64,
     pub(super) cursor: Cursor,
     pub(super) uid: &'a str,
     pub(super) kind: Kind,
@@ -77,7 +78,7 @@ impl Message<'_> {
         event["id"] = dated_cursor(self.cursor, self.topic, self.id, self.ts)
             .to_string()
             .into();
-        event["time"] = (self.ts / 1_000_000).into();
+        event["time"] = (self.date / 1_000_000).into();
         event["topic"] = self.topic.into();
         event
     }

@@ -236,6 +236,7 @@ impl Channels {
             topic: &publication.channel,
             id: published.id,
             ts: published.ts,
+            date: published.date,
             cursor: published.cursor,
             uid: &published.sender.uid,
             kind: frame.kind,

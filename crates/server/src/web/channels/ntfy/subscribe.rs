@@ -132,7 +132,8 @@ impl Translator for Events {
         let message = Message {
             topic: &channel,
             id: envelope.id,
-            ts: envelope.ts,
+            ts: envelope.position,
+            date: envelope.ts,
             cursor,
             uid: &envelope.uid,
             kind: frame.kind,
@@ -178,6 +179,7 @@ pub(in crate::web::channels) fn fuzz_subscribe(head: &Head<'_>, frame: &Frame) -
             number: 1,
         },
         ts: 1,
+        date: 1,
         cursor: Cursor::at_time(1),
         uid: "http",
         kind: frame.kind,

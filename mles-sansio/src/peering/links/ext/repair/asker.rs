@@ -86,7 +86,7 @@ impl Asker {
                 last: self.differs_until.unwrap_or(span.last),
                 ..span
             },
-            start: keep.expired_before(cx.now.unix),
+            start: cx.expired_before(Some(keep)),
             max: largest_payload(cx),
             only_latest: keep == Retention::Latest,
         };
@@ -298,7 +298,7 @@ impl Asker {
         if let Some(findings) = &mut self.rounds.findings {
             findings.note_withheld(&header.withheld);
         }
-        if supply.postpone_future(&copies.asked, cx.trusted_now().unix) {
+        if supply.postpone_future(&copies.asked, cx.clock.counter()) {
             self.rounds.note_incomplete();
         }
         if supply.messages.is_empty() && supply.deleted.is_empty() {

@@ -28,7 +28,7 @@ impl Platform for FlakyDisk {
 }
 
 fn store_one(database: &mut Database) -> Result<(), Trouble> {
-    database.begin(&[])?;
+    database.begin()?;
     database.insert(&turn([1]).messages)?;
     database.commit()?;
     database.sync()

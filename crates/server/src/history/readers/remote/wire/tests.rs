@@ -23,6 +23,7 @@ fn messages() -> Vec<Archived> {
         entry,
         sent,
         stamp: 0,
+        other_date: None,
     });
     let mut stub = text.clone();
     (stub.record.entry.frame, stub.record.sent) = (Frame::binary(Vec::new()), None);

@@ -21,7 +21,7 @@ mod references;
 pub(crate) mod sequence;
 
 pub use fields::{Fields, InvalidField};
-pub use references::{Reaction, mentions};
+pub use references::{Reaction, mentions, split_reply};
 #[doc(hidden)]
 pub use {
     caption::Captioned,

@@ -219,10 +219,8 @@ export function scrub(entry, deletions) {
   const reference = referenceOf(entry);
   if (reference === null) return false;
   const { kind, id, text } = reference;
-  const rest =
-    kind === 'reply'
-      ? writeReference({ kind, id, text }).replace('> \n', '')
-      : writeReference({ kind, id, text: '…' });
+  // The empty quotation stays, or the next call would take a line of the text for one.
+  const rest = writeReference({ kind, id, text: kind === 'reply' ? text : '…' });
   const data = writeText(entry.uid ?? '', rest);
   if (data === entry.data) return false;
   setPayload(entry, data);

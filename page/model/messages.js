@@ -442,10 +442,11 @@ export class Messages {
     const text = contentOf(message.entry, this.member.names).quote ?? '';
     const isRetracted = this.#amendments
       .get(id)
-      ?.some(({ role: it, uid }) => it === 'takeBack' && text.startsWith(`${uid}: `));
+      ?.some(({ role: it, uid }) => it === 'takeBack' && text.startsWith(`${uid}:`));
     if (text !== '' && !isRetracted && !this.#deletions.has(id)) {
       const isReachable = this.#timeline.entries.some(({ isDetached }) => isDetached);
-      message.quote = { id, author: null, text: stripTerminalCodes(text), isReachable };
+      const [, author = null] = /^([^:]+):$/.exec(text) ?? [];
+      message.quote = { id, author, text: author ? '' : stripTerminalCodes(text), isReachable };
     }
     return message;
   }

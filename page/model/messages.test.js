@@ -58,6 +58,28 @@ test('a deletion removes the text, its edits and its quotations from the copy', 
   assert.deepEqual((await page.scrollAll('older')).slice(0, 3), ['Deleted', '[Deleted] oops', '0']);
 });
 
+test('a deletion leaves the lines of a reply that look like a quotation', async () => {
+  const [server, copy] = [new FakeServer(), new FakeCopy()];
+  const page = await Page.open(server, { copy });
+  const [secret, other] = [server.publish('hunter2'), server.publish('other')];
+  server.publish(quoting(secret, '> first\n> second\nthird'), { uid: 'carol' });
+  await settle();
+  for (const message of [secret, other]) {
+    server.delete(message);
+    await settle();
+  }
+  await page.reopen();
+  assert.match(copy.json, /> first\\n> second\\nthird/);
+});
+
+test('a reply to a missing message shows only the name that it quotes', async () => {
+  const server = new FakeServer();
+  const page = await Page.open(server);
+  server.publish('> bob:\nYes (replies to 000000000000.1)', { uid: 'carol' });
+  await settle();
+  assert.deepEqual(await page.scrollAll('older'), ['[] Yes']);
+});
+
 test('a copy that can no longer be written does not keep a deleted message', async () => {
   const [server, copy] = [new FakeServer(), new FakeCopy()];
   const secret = server.publish('hunter2');

@@ -85,7 +85,8 @@ function cancel() {
 /** The text as it is sent. An ordinary one never passes for an alert, a reference or a reaction (spec/chat.md). */
 function withContext(text, context) {
   if (context === null) return escapeText(text);
-  return writeReference({ ...context, text, quote: context.name === null ? context.summary : writeText(context.name, context.summary) });
+  // A copy of the text would outlast its deletion, and reach readers from whom it is hidden.
+  return writeReference({ ...context, text, quote: context.name === null ? '' : `${context.name}:` });
 }
 
 /** Offers names while the user types a mention. */

@@ -145,7 +145,7 @@ export class MessageView {
     this.element.querySelector('.quote')?.remove();
     if (quote === null) return;
     const goTo = () => this.#actions.goTo(quote.id);
-    const made = button('quote', goTo, ...quoteParts(quote.author, quote.text));
+    const made = button('quote', goTo, ...quoteParts(quote.author, quote.text || t('original')));
     made.disabled = !quote.isReachable;
     this.#name.after(made);
   }

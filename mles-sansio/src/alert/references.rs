@@ -1,4 +1,4 @@
-//! Texts that refer to a message or a person: reactions and mentions.
+//! Texts that refer to a message or a person: replies, reactions and mentions.
 
 use alloc::string::String;
 
@@ -30,6 +30,16 @@ impl<'a> Reaction<'a> {
         let is_valid = text.chars().nth(REACTION_MAX).is_none() && is_one_word(text);
         is_valid.then_some(Self { text, id })
     }
+}
+
+/// Reads a reply that follows the sender's name. Returns its text without the quotation, and the id of the original.
+#[must_use]
+pub fn split_reply(text: &str) -> Option<(&str, &str)> {
+    let (before, id) = split_reference(text, " (replies to")?;
+    let quoted = before
+        .strip_prefix("> ")
+        .and_then(|rest| rest.split_once('\n'));
+    Some((quoted.map_or(before, |(_, text)| text), id))
 }
 
 /// Splits a text that ends with a marker for a message into the part before the marker, and the id.

@@ -97,14 +97,14 @@ pub(super) fn a_moderator_deletes(binary: &Binary) {
     bob.expect([ALICE_JOINED]);
     choose(&tab, 0, "#reply");
     say(&tab, "Stop");
-    let id = id_after(&bob.recv(), "alice: > bob: spam\nStop (replies to ");
+    let id = id_after(&bob.recv(), "alice: > bob:\nStop (replies to ");
     bob.send(format!("bob: more spam (corrects {id})"));
     bob.send(format!("bob: (takes back {id})"));
     wait_until_shown(&tab, "bob|Retracted; alice|bob|Retracted|Stop");
     delete(&tab, 0, "The message was deleted from the server.");
     wait_until_shown(&tab, "bob|Deleted; alice|bob|Deleted|Stop");
     let left = [
-        format!("alice: > bob: spam\nStop (replies to {id})"),
+        format!("alice: > bob:\nStop (replies to {id})"),
         format!("bob: (takes back {id})"),
     ];
     assert_eq!(server.history("example"), left);

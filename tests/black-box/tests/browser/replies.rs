@@ -46,7 +46,7 @@ pub(super) fn replies_and_corrections(binary: &Binary) {
     tab.wait_for(&has("bob", "When?"));
     choose(&tab, 0, "#reply");
     say(&tab, "At four");
-    let question = id_after(&bob.recv(), "alice: > bob: When?\nAt four (replies to ");
+    let question = id_after(&bob.recv(), "alice: > bob:\nAt four (replies to ");
     wait_until_shown(&tab, "bob|When?; alice|bob|When?|At four");
     // A correction outlasts a reload, and gives the draft back.
     tab.type_into("#say", "half");

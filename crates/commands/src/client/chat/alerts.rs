@@ -4,16 +4,16 @@ use std::collections::VecDeque;
 
 use mles_client::Envelope;
 use mles_sansio::Name;
-use mles_sansio::alert::{Alert, Priority, Reaction, mentions};
+use mles_sansio::alert::{Alert, Priority, Reaction, mentions, split_reply};
 use mles_sansio::internal::sequence::TAG_PREFIX;
 
 use super::{Chat, TypedCommand};
 use crate::client::show;
 
-/// Reactions can refer to this many messages.
+/// Replies and reactions can refer to this many messages.
 const RECENT_MAX: usize = 1000;
 
-/// A reaction quotes this many characters of its message.
+/// A reply or a reaction shows this many characters of its message.
 const QUOTE_CHARS: usize = 30;
 
 /// The latest messages, oldest first. Only a server with entries gives them ids.
@@ -27,6 +27,10 @@ struct Recent {
 }
 
 impl RecentMessages {
+    fn find(&self, id: &str) -> Option<&Recent> {
+        self.0.iter().rfind(|it| it.id == id)
+    }
+
     pub(super) fn add(&mut self, envelope: Option<&Envelope>, text: &str) {
         let Some(envelope) = envelope else {
             return;
@@ -60,14 +64,24 @@ impl Chat {
     /// A text after its sender's name, as it is printed.
     pub(super) fn message(&mut self, text: &str, envelope: Option<&Envelope>) -> String {
         let Some(reaction) = Reaction::parse(text) else {
-            let alert = Alert::parse(text);
+            let reply = split_reply(text);
+            let shown = reply.and_then(|(text, id)| {
+                let original = self.recent.find(id)?.describe();
+                Some(format!(
+                    "{} {}",
+                    printable(text),
+                    self.dim(&format!("(to {original})"))
+                ))
+            });
+            let alert = Alert::parse(reply.map_or(text, |(text, _)| text));
             self.recent.add(envelope, alert.title.unwrap_or(alert.text));
+
             let is_own = envelope.is_some_and(|it| it.uid == self.name);
             let mark =
                 (!is_own && mentions(text, &self.name)).then(|| self.styled("7", "[@]") + " ");
-            return mark.unwrap_or_default() + &self.alert(text);
+            return mark.unwrap_or_default() + &shown.unwrap_or_else(|| self.alert(text));
         };
-        let original = self.recent.0.iter().rfind(|it| it.id == reaction.id);
+        let original = self.recent.find(reaction.id);
         let original = original.map_or_else(|| "an earlier message".to_owned(), Recent::describe);
         match show::one_line(reaction.text) {
             text if text.is_empty() => self.dim(&format!("(removed a reaction to {original})")),

@@ -212,6 +212,7 @@ fn alerts_mentions_and_reactions() {
         "**Smoke**\nCellar (tags fire) (priority urgent)",
         "bob: dinner, @Alice?",
         "bob: 👍 (reacts to 4f1c09ab77e2.1)",
+        "bob: > bob:\nIt is out (replies to 4f1c09ab77e2.1)",
     ];
     for (text, number) in texts.into_iter().zip(1..) {
         let ts = 59 * 3_600_000_000_u64;
@@ -229,8 +230,9 @@ fn alerts_mentions_and_reactions() {
         "12:00 bob: [urgent] Smoke - Cellar #fire",
         "12:00 bob: [@] dinner, @Alice?",
         "12:00 bob: 👍 (to bob: Smoke)",
+        "12:00 bob: It is out (to bob: Smoke)",
     ];
     assert_eq!(alice.read(), expected);
     let sent = format!("{:?}", alice.types("/react ❤"));
-    assert!(sent.contains("(reacts to 4f1c09ab77e2.2)"), "{sent}");
+    assert!(sent.contains("(reacts to 4f1c09ab77e2.4)"), "{sent}");
 }

@@ -54,6 +54,12 @@ fn a_loss_follows_the_lost_messages_while_the_counter_is_ahead() {
     simulate_one(1_799_459_504_128);
 }
 
+/// Z3.6
+#[test]
+fn a_cursor_from_a_lost_store_causes_a_notice_while_the_counter_is_ahead() {
+    simulate_one(1_799_462_356_430);
+}
+
 /// V8.6
 #[test]
 fn a_replica_asks_for_what_its_wrong_clock_has_called_expired() {

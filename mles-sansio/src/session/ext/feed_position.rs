@@ -58,7 +58,11 @@ pub(super) fn locate(
         None if is_known => {
             let mut start = Start::at_date_of(cursor);
             start.is_date = false;
-            (Some(start), false)
+            // While its counter is ahead, this server gives only cursors that name its run.
+            (
+                Some(start),
+                stamps.ahead_from.is_some_and(|first| first <= from),
+            )
         }
         // This server would have given the message another cursor.
         Some(_) | None => (by_date, !is_known), // Z3.6

@@ -101,6 +101,20 @@ impl Ledger<'_> {
             "1y" => EPOCH + now + SKEW_MAX - 365 * 24 * HOUR,
             _ => 0,
         });
+        // A message expires by its position or by its true age, whichever is first (V4.2).
+        let is_current = |id: Id, row: &Row| {
+            let mut copies = self
+                .messages
+                .iter()
+                .filter(|it| it.channel == channel)
+                .flat_map(|message| &message.copies);
+            let accepted = copies
+                .find(|copy| copy.id == id)
+                .map_or(u64::MAX, |copy| EPOCH + copy.at());
+            floor
+                .iter()
+                .all(|floor| row.position.min(accepted) >= *floor)
+        };
         let newest = own
             .rows
             .values()
@@ -125,11 +139,7 @@ impl Ledger<'_> {
             .chain(peer.rows.iter().map(|(id, row)| (row.position, *id)));
         let is_flawless = peer.holes.iter().all(BTreeMap::is_empty);
         let ends_hole = |id| own.holes[0].contains_key(&id);
-        for (&id, row) in peer
-            .rows
-            .iter()
-            .filter(|(_, row)| floor.iter().all(|floor| row.position >= *floor))
-        {
+        for (&id, row) in peer.rows.iter().filter(|(id, row)| is_current(**id, row)) {
             let is_replaced =
                 keeps[0] == "latest" && successors.clone().any(|later| later > (row.position, id));
             let what = match own.rows.get(&id) {

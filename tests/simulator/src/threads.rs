@@ -134,6 +134,11 @@ impl Platform for Threads {
         self.machine.sync_folder(folder)
     }
 
+    fn write_again(&self, _: &File) -> io::Result<()> {
+        self.machine.write_log_again();
+        Ok(())
+    }
+
     fn free_space(&self, _: &Path) -> io::Result<u64> {
         Ok(if self.machine.has(|state| state.no_room) {
             20_000

@@ -54,6 +54,11 @@ fn a_loss_follows_the_lost_messages_while_the_counter_is_ahead() {
     simulate_one(1_799_459_504_128);
 }
 
+#[test]
+fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
+    simulate_one(1_799_463_289_682);
+}
+
 /// Z3.6
 #[test]
 fn a_cursor_from_a_lost_store_causes_a_notice_while_the_counter_is_ahead() {

@@ -87,6 +87,13 @@ impl Machine {
         result
     }
 
+    /// The parts of the log that failed syncs have given up wait for a sync again.
+    pub(crate) fn write_log_again(&self) {
+        let cache = &mut lock(&self.state).cache;
+        let starts = cache.abandoned.drain(..).map(|part| part.start);
+        cache.synced.length = starts.fold(cache.synced.length, usize::min);
+    }
+
     pub(crate) fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         self.result_of_sync()?;
         let folder = folder.canonicalize()?;

@@ -4,6 +4,7 @@
 
 use std::fs::File;
 use std::ops::Deref;
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -42,7 +43,17 @@ pub trait Platform: fmt::Debug + Send + Sync {
         file.sync_data()
     }
 
-    /// The same for the names in a folder.
+    /// Makes the next sync include what a failed one has given up. Nobody else may write the file meanwhile.
+    fn write_again(&self, file: &File) -> io::Result<()> {
+        let (mut buffer, mut offset) = (vec![0; 1 << 16], 0);
+        while let length @ 1.. = file.read_at(&mut buffer, offset)? {
+            file.write_all_at(&buffer[..length], offset)?;
+            offset += length as u64;
+        }
+        Ok(())
+    }
+
+    /// Makes the names in a folder survive a power cut.
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         sync_folder(folder)
     }

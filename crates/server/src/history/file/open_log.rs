@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 
 use mles_common::io::thread::lock;
-use rusqlite::Connection;
+use rusqlite::{Connection, Transaction, TransactionBehavior};
 
 use super::sql::{PAGE_SIZE, checkpoint};
 use super::trouble::Trouble;
@@ -51,7 +51,7 @@ impl OpenLog {
         };
         let length = log.lock_file.metadata()?.len();
         if length == AFTER_FAILURE
-            && let Err(trouble) = empty_log(connection, &log.path)
+            && let Err(trouble) = log.recover(connection)
         {
             log.failure.get_or_init(|| trouble.to_string());
         } else if length <= AFTER_FAILURE {
@@ -60,6 +60,17 @@ impl OpenLog {
             let _ = log.lock_file.sync_data();
         }
         Ok(log)
+    }
+
+    /// The log must be on the disk before it is copied, or an interrupted copy would damage the database.
+    fn recover(&self, connection: &Connection) -> Result<(), Trouble> {
+        let write_lock = Transaction::new_unchecked(connection, TransactionBehavior::Immediate)?;
+        self.machine.write_again(&self.file)?;
+        drop(write_lock);
+
+        let synced = self.machine.sync(&self.file, &self.path);
+        synced.map_err(Trouble::unsynced)?;
+        empty_log(connection, &self.path)
     }
 
     /// Fails if a sync has failed.

@@ -9,6 +9,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use crate::api::{EntryId, Name};
 use crate::feed::Cursor;
@@ -44,8 +45,8 @@ pub(crate) struct Stamps {
     pub(crate) changes: BTreeMap<Name, Change>,
     /// Whether the counter has jumped far since the last entry.
     pub(crate) has_jumped: bool,
-    /// The first stamp of this run that was far ahead of the clock. A lost store may have used the same times.
-    pub(crate) ahead_from: Option<u64>,
+    /// The stamps of this run while the counter was far ahead of the clock. A lost store may have used the same times.
+    pub(crate) ahead: Option<Range<u64>>,
 }
 
 /// The stamps that one run of the server has given.
@@ -83,7 +84,9 @@ impl Stamps {
         // An entry that is ahead of the clock counts as late, so that its cursor names this run.
         let is_ahead = position > date.saturating_add(LEAD_MAX) && self.are_stored();
         if is_ahead && position - date > SKEW_MAX {
-            self.ahead_from.get_or_insert(position);
+            self.ahead.get_or_insert(position..position).end = u64::MAX;
+        } else if let Some(ahead) = &mut self.ahead {
+            ahead.end = ahead.end.min(counter);
         }
         self.head += 1;
         self.raise(position + u64::from(is_ahead));

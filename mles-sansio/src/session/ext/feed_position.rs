@@ -59,9 +59,10 @@ pub(super) fn locate(
             let mut start = Start::at_date_of(cursor);
             start.is_date = false;
             // While its counter is ahead, this server gives only cursors that name its run.
+            let ahead = stamps.ahead.as_ref();
             (
                 Some(start),
-                stamps.ahead_from.is_some_and(|first| first <= from),
+                ahead.is_some_and(|ahead| ahead.contains(&from)),
             )
         }
         // This server would have given the message another cursor.

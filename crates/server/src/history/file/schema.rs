@@ -134,7 +134,7 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
         let since = trusted.filter(|trusted| highest - HOUR > now.max(*trusted));
         // Unless that version has noted when the clock broke, any message may be older than it seems.
         let unknown = is_broken && time("SELECT since FROM doubted")?.is_none();
-        if let Some(since) = since.or(unknown.then_some(0)) {
+        if let Some(since) = unknown.then_some(0).or(since) {
             connection.execute(
                 "INSERT INTO doubted VALUES (1, ?1, ?2) \
                  ON CONFLICT DO UPDATE SET since = min(since, ?1), until = max(until, ?2)",

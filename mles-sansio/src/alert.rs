@@ -18,6 +18,7 @@ use core::fmt;
 mod caption;
 mod fields;
 mod references;
+pub(crate) mod relation;
 pub(crate) mod sequence;
 
 pub use fields::{Fields, InvalidField};

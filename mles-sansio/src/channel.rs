@@ -22,6 +22,7 @@ use ext::archive::ArchiveState;
 pub(crate) use ext::archive::Refill;
 pub(crate) use ext::gaps::Comparison;
 pub(crate) use ext::losses::{Losses, Mark, Noticed};
+pub(crate) use ext::originals::Originals;
 pub(crate) use ext::readers::Readers;
 pub(crate) use ext::survey::SurveyState;
 pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};

@@ -393,6 +393,8 @@ pub struct Window {
     pub from: u64,
     /// The same with the limit on dates.
     pub(crate) floor: crate::access::Floor,
+    /// They say which uids belong to one person.
+    pub(crate) rules: Option<crate::Arc<crate::access::Rules>>,
     /// Messages before this position have expired (V4.2).
     pub expired_before: u64,
 }

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::access::Channels;
-use crate::api::Name;
+use crate::api::{EntryId, Name};
 
 mod text;
 mod watches;
@@ -87,6 +87,8 @@ pub struct Watch {
     pub channel: Name,
     /// If its alarm is raised: the time of its last message, in microseconds since 1970.
     pub silent_since: Option<u64>,
+    /// If its alarm is raised: the id of the alert that the recovery resolves.
+    pub alarm: Option<EntryId>,
 }
 
 impl Watch {
@@ -96,6 +98,7 @@ impl Watch {
         Self {
             channel,
             silent_since,
+            alarm: None,
         }
     }
 }

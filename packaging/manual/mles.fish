@@ -328,7 +328,7 @@ complete -c mles -n "__fish_mles_using_subcommand kick" -l lift -d 'End the bloc
 complete -c mles -n "__fish_mles_using_subcommand kick" -l json -d 'Print one JSON object per line'
 complete -c mles -n "__fish_mles_using_subcommand erase" -l name -d 'Select messages that were sent under this name' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -s c -l channel -d 'Select messages on this channel' -r
-complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, and its edits. This option requires --channel' -r
+complete -c mles -n "__fish_mles_using_subcommand erase" -l id -d 'Select the message with this ID, together with its original and its edits. This option requires --channel' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l since -d 'Select messages since this time: 30m, 1h, 7d, 2027-01-31 (UTC) or 2027-01-31T14:00:00Z' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l before -d 'Select messages that are older than this time, which is written as for --since' -r
 complete -c mles -n "__fish_mles_using_subcommand erase" -l address -d 'Not supported, because the server does not store the address of a message' -r

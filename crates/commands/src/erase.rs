@@ -62,7 +62,8 @@ pub(super) struct Erase {
     #[arg(short, long, value_name = "CHANNEL")]
     channel: Option<String>,
 
-    /// Select the message with this ID, and its edits. This option requires --channel.
+    /// Select the message with this ID, together with its original and its edits. This option requires
+    /// --channel.
     #[arg(long, value_name = "ID")]
     id: Option<String>,
 

@@ -1,8 +1,10 @@
-//! Which older messages a rule hides (spec: V4.5).
+//! Which older messages a rule hides (spec: V4.5, V11.3).
 
 use super::Rule;
-use crate::api::Record;
+use crate::alert::relation::person;
+use crate::api::{EntryId, Record};
 use crate::context::clock::LATEST;
+use crate::history::Archived;
 
 /// The oldest messages that a reader gets. Of two floors, the lower one applies as a whole.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -26,6 +28,27 @@ impl Floor {
         place >= self.position && (self.date == 0 || (self.date..LATEST).contains(&date))
     }
 
+    #[inline]
+    pub(crate) fn hides_any(self) -> bool {
+        self != Self::default()
+    }
+
+    /// An edit is as visible as its original. Any other message has none.
+    pub(crate) fn sight(self, original: Option<Original>) -> Sight {
+        match original.filter(|_| self.hides_any()) {
+            None => Sight::Visible,
+            Some(Original::At { position, date }) if self.admits_at(position, date) => {
+                Sight::Visible
+            }
+            Some(Original::NotAfter(position)) if position >= self.position => Sight::Unknown,
+            Some(Original::At { .. } | Original::NotAfter(_)) => Sight::Hidden,
+        }
+    }
+
+    pub(crate) fn shows(self, message: &Archived) -> bool {
+        self.admits(&message.record) && self.sight(message.original) == Sight::Visible
+    }
+
     /// The floor that hides what either one hides.
     pub(crate) fn and(self, other: Self) -> Self {
         Self {
@@ -33,6 +56,41 @@ impl Floor {
             date: self.date.max(other.date),
         }
     }
+}
+
+/// The place of the message that an edit changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Original {
+    At {
+        position: u64,
+        date: u64,
+    },
+    /// The message is not at hand, and has at most this position.
+    NotAfter(u64),
+}
+
+impl Original {
+    /// `next` is the first known entry from the id `target` on. Returns `None` if the original is by
+    /// somebody else, because the edit is then an ordinary message.
+    pub(crate) fn of(editor: &str, target: EntryId, next: Option<&Record>) -> Option<Self> {
+        match next.filter(|next| next.id().server == target.server) {
+            Some(original) if original.id() == target => (person(&original.uid) == person(editor))
+                .then(|| Self::At {
+                    position: original.ts,
+                    date: original.date(),
+                }),
+            next => Some(Self::NotAfter(next.map_or(u64::MAX, |next| next.ts))),
+        }
+    }
+}
+
+/// Whether a reader gets an edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Sight {
+    Visible,
+    Hidden,
+    /// The original may be hidden, so the reader gets a gap notice instead.
+    Unknown,
 }
 
 /// What a store knows of the time when its dates still served as positions, up to Mles 0.6.0.

@@ -284,3 +284,9 @@ fn bytes(key: Option<&Key>) -> &[u8] {
 
 /// The share for one rule. Its hash takes half of that on a small server.
 const STEP_NANOS: u64 = 80;
+
+/// Two uids with the same result may edit each other's messages (Y2.3).
+pub(crate) fn owner_or_uid<'a>(rules: Option<&'a Rules>, uid: &'a str) -> &'a str {
+    let owner = rules.and_then(|rules| rules.owner(uid));
+    owner.map_or(uid, |owner| owner)
+}

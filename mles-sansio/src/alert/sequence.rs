@@ -9,8 +9,9 @@ use core::ops::ControlFlow;
 use siphasher::sip::SipHasher24;
 
 use super::references::split_reference;
-use super::{Alert, Captioned, Fields, Priority, TAG_MAX, TAGS_MAX, prefix};
-use crate::api::{EntryId, Kind, Name, Record};
+use super::relation::{ending, may_refer};
+use super::{Alert, Fields, Priority, TAG_MAX, TAGS_MAX, prefix};
+use crate::api::{EntryId, Frame, Kind, Name, Record};
 use crate::feed::Cursor;
 
 /// The start of each tag that describes a [`Version`].
@@ -85,6 +86,13 @@ impl Version {
         })
     }
 
+    /// The version in a text, or in the caption of a file.
+    #[inline]
+    pub(crate) fn in_message(uid: &str, frame: &Frame) -> Option<Self> {
+        let is_possible = may_refer(frame) || frame.kind == Kind::Binary;
+        is_possible.then(|| Self::of(&Alert::parse(ending(uid, frame))))?
+    }
+
     /// Adds the tags of this version. Returns whether other tags had to make room.
     pub fn add_tags(&self, fields: &mut Fields) -> bool {
         let length = TAG_MAX - TAG_PREFIX.len();
@@ -117,6 +125,17 @@ impl Version {
 #[must_use]
 pub fn implicit_id(channel: &str, id: EntryId, ts: u64) -> String {
     Cursor::of(channel, id, ts).to_string()
+}
+
+/// The number under which a store indexes the versions of one sender's alert.
+#[must_use]
+#[inline]
+pub fn key(uid: &str, frame: &Frame) -> Option<u64> {
+    Some(key_of(&Version::in_message(uid, frame)?.id, uid))
+}
+
+fn key_of(id: &str, uid: &str) -> u64 {
+    SipHasher24::new().hash(public_id(id, uid).as_bytes())
 }
 
 /// A sequence ID for readers that know no senders. No ID of another sender gives the same result.
@@ -194,26 +213,37 @@ impl Search {
         }
     }
 
+    /// The [`key`] of the wanted sequence.
+    #[must_use]
+    pub fn key(&self) -> u64 {
+        key_of(&self.version.id, &self.uid)
+    }
+
+    /// If the sequence ID can be the cursor of a message: a position that is not before that message.
+    #[must_use]
+    pub fn cursor_position(&self) -> Option<u64> {
+        self.cursor.map(Cursor::ts)
+    }
+
+    /// If the sequence ID is the cursor of this message: the [`key`] of the message's updates.
+    #[must_use]
+    pub fn implicit_key(&self, channel: &str, entry: &Record) -> Option<u64> {
+        let is_named = self.cursor?.names(channel, entry, entry.arrival());
+        is_named.then(|| key_of(&implicit_id(channel, entry.id(), entry.ts), &self.uid))
+    }
+
     /// Examines the next older message. Its cursor serves as its sequence ID if it has none.
     pub fn visit(&mut self, channel: &str, entry: &Record) -> ControlFlow<()> {
-        let stamp = entry.arrival();
         if entry.uid != self.uid {
             return ControlFlow::Continue(());
         }
-        let payload = &entry.frame.payload;
-        let text = match entry.frame.kind {
-            Kind::Text => str::from_utf8(payload).unwrap_or_default(),
-            Kind::Binary => Captioned::parse(payload).map_or("", |file| file.caption),
-        };
+        let text = ending(&entry.uid, &entry.frame);
         let alert = Alert::parse(text);
         let retraction = split_reference(text, "(takes back");
         self.retracted
             .extend(retraction.and_then(|(_, id)| EntryId::parse(id)));
         let version = Version::of(&alert);
-        let is_named = version.is_none()
-            && self
-                .cursor
-                .is_some_and(|cursor| cursor.names(channel, entry, stamp));
+        let is_named = version.is_none() && self.implicit_key(channel, entry).is_some();
         let version = version.unwrap_or_else(|| {
             Version::new(&implicit_id(channel, entry.id(), entry.ts), State::Open)
         });

@@ -1,6 +1,7 @@
 //! Accepting messages: numbers, positions and duplicates (spec: M1, M3, S1).
 
 use super::{Arrival, Channel, Dropped, Noticed, Readers};
+use crate::alert::relation::may_refer;
 use crate::api::limits::{AHEAD_MAX, NUMBER_MAX};
 use crate::api::{Config, Entry, Frame, Frames, Name, NodeId, Record, Sent};
 use crate::context::clock::Clock;
@@ -144,7 +145,8 @@ impl Channel {
             || self.bridges > 0
             || config.store_history
             || config.report_messages
-            || readers.need_record();
+            || readers.need_record()
+            || may_refer(&record.frame);
         let arrival = Arrival {
             who: who.as_ref(),
             noticed: Noticed::After(self.seq),

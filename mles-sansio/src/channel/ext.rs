@@ -5,5 +5,6 @@ pub(crate) mod forgotten;
 pub(super) mod gaps;
 pub(super) mod losses;
 pub(crate) mod observers;
+pub(super) mod originals;
 pub(super) mod readers;
 pub(super) mod survey;

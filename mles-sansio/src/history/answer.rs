@@ -68,6 +68,9 @@ fn catch_up<R: Rows>(rows: &R, fetch: &Fetch, fetched: &mut Fetched) -> Result<(
         || is_overtaken(rows, fetch)?
         || fetched.progress == Progress::End && has_vanished(rows, fetch, &holes, untold_from)?;
     merge(rows, fetch, heads.clone(), fetched)?;
+    for message in &mut fetched.messages {
+        rows.find_original(message)?;
+    }
     if fetch.is_for_link() {
         fetched.missing = peers::missing(rows, fetch, &holes, &fetched.messages, floor, left_at)?;
     }

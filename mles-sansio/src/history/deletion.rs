@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Write};
 
+use crate::alert::relation::{Role, person};
 use crate::api::{EntryId, Frame, Name, Sent};
 use crate::wire::envelope;
 use crate::wire::header::HEADER_MAX;
@@ -104,6 +105,8 @@ pub struct Deletion {
     pub sent: Vec<Sent>,
     /// Hashes of the deleted payloads, so that a bridge does not accept them again (V3.5).
     pub(crate) hashes: Vec<u64>,
+    /// A hash of the author, if the deletion is that of one message with all its versions (V11.2).
+    pub(crate) author: Option<u64>,
 }
 
 impl Deletion {
@@ -120,6 +123,33 @@ impl Deletion {
             newest,
             sent: Vec::new(),
             hashes: Vec::new(),
+            author: None,
+        }
+    }
+
+    /// Extends the deletion to all versions that this sender has written.
+    #[doc(hidden)]
+    pub fn set_author(&mut self, uid: &str) {
+        self.author = Some(envelope::sender(person(uid)));
+    }
+
+    /// Whether this sender can be the author. An edit of such a sender is deleted when it arrives.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn may_be_by(&self, uid: &str) -> bool {
+        self.author
+            .is_none_or(|author| author == envelope::sender(person(uid)))
+    }
+
+    /// Whether a stored message of `uid` is deleted together with its target. `original` is the sender of
+    /// that target, if it is at hand.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn extends_to(&self, role: Role, uid: &str, original: Option<&str>) -> bool {
+        match (role, self.author) {
+            (Role::Edit | Role::Update, Some(_)) => self.may_be_by(uid),
+            (Role::Edit, None) => original.map(person) == Some(person(uid)),
+            (Role::Update | Role::Retraction | Role::Reaction, _) => false,
         }
     }
 
@@ -145,8 +175,10 @@ impl Deletion {
     /// Parses a stored record, or a frame of a link. Unknown fields are ignored.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let names = ["channel", "deleted", "ts", "newest", "sent", "hashes"];
-        let [channel, range, ts, newest, sent, hashes] = json::members(text, names).ok()?;
+        let names = [
+            "channel", "deleted", "ts", "newest", "sent", "hashes", "author",
+        ];
+        let [channel, range, ts, newest, sent, hashes, author] = json::members(text, names).ok()?;
         let is_valid = |it: &String| (1..=HEADER_MAX).contains(&it.len()) && !it.contains('\0');
         let channel = channel?.into_string().filter(is_valid)?;
         let Value::Other(range) = range? else {
@@ -158,12 +190,13 @@ impl Deletion {
             newest?.into_number()?,
         );
         it.ts = ts?.into_number()?;
-        let [sent, hashes] =
-            [sent, hashes].map(|words| words.and_then(Value::into_string).unwrap_or_default());
+        let [sent, hashes, author] = [sent, hashes, author]
+            .map(|words| words.and_then(Value::into_string).unwrap_or_default());
         let sent = sent.split(' ').filter_map(Sent::parse);
         sent.for_each(|sent| it.add_sent(sent));
         let hash = |word| u64::from_str_radix(word, 16).ok();
         it.hashes = hashes.split(' ').filter_map(hash).collect();
+        it.author = hash(&author);
         Some(it)
     }
 
@@ -173,7 +206,11 @@ impl Deletion {
         json::escape(&self.channel, &mut text);
         let (range, ts, newest) = (self.range, self.ts, self.newest);
         _ = write!(text, r#"","deleted":{range},"ts":{ts},"newest":{newest}"#);
-        text + &words("sent", self.sent.iter().map(|it| format!("{it}")))
+        text += &words("sent", self.sent.iter().map(|it| format!("{it}")));
+        text + &words(
+            "author",
+            self.author.iter().map(|hash| format!("{hash:016x}")),
+        )
     }
 
     /// The hash by which a bridge recognizes a deleted message.

@@ -6,6 +6,8 @@ use core::time::Duration;
 
 use super::repair::{Query, Reply};
 use super::{FeedBatch, FeedFetch, Loss};
+use crate::access::Original;
+use crate::alert::relation::Reference;
 use crate::api::{Config, ConnId, EntryId, GroupId, Name, Record};
 use crate::session::Overtaken;
 
@@ -271,6 +273,11 @@ pub struct Archived {
     pub follows_hole: bool,
     /// Whether the archive got the same message earlier, under another id. Readers get only that copy (V7.6).
     pub is_repeat: bool,
+    /// What the message belongs to. An archive sets it if it leaves out the payload.
+    #[doc(hidden)]
+    pub reference: Option<Reference>,
+    /// For an edit, unless it comes from another server's archive.
+    pub(crate) original: Option<Original>,
 }
 
 impl Archived {
@@ -305,6 +312,8 @@ impl Archived {
 impl From<Record> for Archived {
     fn from(record: Record) -> Self {
         Self {
+            reference: Reference::of(&record.uid, &record.frame),
+            original: None,
             record,
             stub: None,
             follows_hole: false,

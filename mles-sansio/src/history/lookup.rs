@@ -3,7 +3,10 @@
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::{Hole, HoleKind, Position, Rows, Scan, Tombstone};
+use super::view::Visitor;
+use super::{Archived, Hole, HoleKind, Position, Rows, Scan, Tombstone};
+use crate::access::Original;
+use crate::alert::relation::Role;
 use crate::api::EntryId;
 
 /// The highest number that an archive is asked for.
@@ -20,6 +23,37 @@ pub(super) trait Lookup: Rows {
     fn at_or_before(&self, id: EntryId) -> Result<Option<Position>, Self::Error> {
         let found = self.position(Scan::from_id(id).backward(), 0)?;
         Ok(found.filter(|row| row.id.server == id.server))
+    }
+
+    /// Notes the place of an edit's original (V11.3).
+    fn find_original(&self, message: &mut Archived) -> Result<(), Self::Error> {
+        let Some(edit) = message.reference.filter(|edit| edit.role == Role::Edit) else {
+            return Ok(());
+        };
+        let mut next = None;
+        self.scan(Scan::from_id(edit.target), &mut |row| {
+            next = Some(row.record);
+            ControlFlow::Break(())
+        })?;
+        message.original = Original::of(&message.record.uid, edit.target, next.as_ref());
+        Ok(())
+    }
+
+    /// Runs a scan whose visitor gets the edits with the places of their originals.
+    fn with_originals(
+        &self,
+        visit: Visitor<'_>,
+        scan: impl FnOnce(Visitor<'_>) -> Result<(), Self::Error>,
+    ) -> Result<(), Self::Error> {
+        let mut result = Ok(());
+        scan(&mut |mut message| {
+            if let Err(error) = self.find_original(&mut message) {
+                result = Err(error);
+                return ControlFlow::Break(());
+            }
+            visit(message)
+        })?;
+        result
     }
 
     fn has_row(&self, id: EntryId) -> Result<bool, Self::Error> {

@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::convert::Infallible;
 use core::ops::ControlFlow;
 
+use super::view::{Visitor, Wanted};
 use super::{Archived, Tombstone};
 use crate::api::{EntryId, NodeId, Record};
 
@@ -187,6 +188,12 @@ pub trait Rows {
         _floor: u64,
         _visit: &mut dyn FnMut(Archived) -> ControlFlow<()>,
     ) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
+    /// Passes the wanted rows to `visit`, newest first.
+    #[doc(hidden)]
+    fn scan_wanted(&self, _wanted: Wanted<'_>, _visit: Visitor<'_>) -> Result<(), Self::Error> {
         Ok(())
     }
 

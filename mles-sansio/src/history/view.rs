@@ -8,11 +8,14 @@ use core::ops::ControlFlow;
 
 use super::lookup::Lookup;
 use super::{Archived, HoleKind, Position, Rows, Scan, Window};
+use crate::access::Sight;
 use crate::api::{EntryId, Record};
 
 mod page;
+mod related;
 
 pub use page::{Page, PageRequest};
+pub use related::{OtherVersions, Related, Wanted};
 
 /// Limit on the messages that a watcher gets again because its last message is gone.
 const REPEATED_MAX: usize = 1000;
@@ -62,6 +65,9 @@ pub trait Queries {
     /// Looks for one message.
     fn find(&self, id: EntryId) -> Result<Found, Self::Error>;
 
+    /// Visits the wanted messages, newest first.
+    fn scan_related(&self, wanted: Wanted<'_>, visit: Visitor<'_>) -> Result<(), Self::Error>;
+
     /// Those ids that the archive has not reached: it has no such message, no later one, and no hole or deletion for it.
     fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, Self::Error>;
 }
@@ -75,14 +81,14 @@ impl<R: Rows> Queries for R {
         floor: u64,
         visit: Visitor<'_>,
     ) -> Result<Vec<u64>, R::Error> {
-        self.scan(
-            Scan::from_position(before).backward(),
-            &mut |message| match Position::of(&message.record) {
+        self.with_originals(visit, |visit| {
+            let scan = Scan::from_position(before).backward();
+            self.scan(scan, &mut |message| match Position::of(&message.record) {
                 position if position.ts < floor => ControlFlow::Break(()),
                 position if position == before => ControlFlow::Continue(()),
                 _ => visit(message),
-            },
-        )?;
+            })
+        })?;
         // A peer can supply a message that is older than one which has expired.
         let oldest = self.oldest_from(floor)?.map_or(u64::MAX, |it| it.ts);
         let mut holes = self.holes()?;
@@ -102,7 +108,8 @@ impl<R: Rows> Queries for R {
             next = Some(message);
             ControlFlow::Break(())
         })?;
-        if let Some(message) = next.filter(|message| message.record.id() == id) {
+        if let Some(mut message) = next.filter(|message| message.record.id() == id) {
+            self.find_original(&mut message)?;
             return Ok(Found::Message(Box::new(message)));
         }
         let expired = self
@@ -110,6 +117,10 @@ impl<R: Rows> Queries for R {
             .into_iter()
             .find(|hole| hole.kind == HoleKind::Expired && hole.reaches(id));
         Ok(expired.map_or(Found::Unknown, |hole| Found::Gone { ts: hole.ts }))
+    }
+
+    fn scan_related(&self, wanted: Wanted<'_>, visit: Visitor<'_>) -> Result<(), R::Error> {
+        self.with_originals(visit, |visit| self.scan_wanted(wanted, visit))
     }
 
     fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, R::Error> {
@@ -165,7 +176,7 @@ impl<A: Queries> View<A> {
             (None, None, Some(archive)) => archive.find(id)?,
             (None, None, None) => Found::Unknown,
         };
-        if matches!(&found, Found::Message(message) if !self.window.floor.admits(&message.record)) {
+        if matches!(&found, Found::Message(message) if !self.window.floor.shows(message)) {
             return Ok(Found::Unknown);
         }
         Ok(match found.ts() {
@@ -280,6 +291,7 @@ impl<A: Queries> View<A> {
             ..record.clone().into()
         };
         let mut flow = ControlFlow::Continue(());
+        let mut withheld = Vec::new();
         if let Some(archive) = &self.archive {
             let held = BTreeSet::from_iter(held.iter().map(|record| record.id()));
             let mut merge = |message: Archived| {
@@ -288,8 +300,11 @@ impl<A: Queries> View<A> {
                 {
                     visit(from_window(record))?;
                 }
+                if self.window.floor.sight(message.original) == Sight::Unknown {
+                    withheld.push(position.ts); // V11.3
+                }
                 // The archive keeps a deleted message until the deletion is stored.
-                let is_hidden = !self.window.floor.admits(&message.record);
+                let is_hidden = !self.window.floor.shows(&message);
                 match is_hidden
                     || held.contains(&position.id)
                     || self.deleted_at(position.id).is_some()
@@ -306,6 +321,7 @@ impl<A: Queries> View<A> {
         if flow.is_continue() {
             _ = in_window.try_for_each(|record| visit(from_window(record)));
         }
+        holes.append(&mut withheld);
         holes.retain(|ts| *ts >= floor);
         Ok(holes)
     }

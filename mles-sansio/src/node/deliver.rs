@@ -3,6 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Node;
+use super::ext::deletion::Cause;
 use crate::api::{BridgeId, CloseReason, ConnId, GroupId, NodeId, Notice, Output};
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::session::Joiner;
@@ -79,7 +80,9 @@ impl Node {
             });
         }
         self.note_accepted(group);
+        let mut late_edit = None;
         if let Some(record) = accepted.record {
+            late_edit = self.late_edit(group, &record);
             let (cx, links) = (&mut self.cx, &mut self.peering.links);
             let link = sender.link();
             links.mark_ready(cx, group, &record, link, &accepted.dropped); // S1.2
@@ -97,6 +100,9 @@ impl Node {
         self.release_stubs(group, accepted.readers);
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(&mut self.cx, &[group]); // W1.5
+        }
+        if let Some(deletion) = late_edit {
+            self.delete(deletion, Cause::Local); // V11.2
         }
     }
 

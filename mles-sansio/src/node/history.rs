@@ -86,7 +86,10 @@ impl Node {
         }
         self.cx.raise_counter(entry.ts); // V8.1
         let (config, uid) = (&self.cx.config, self.cx.node_id);
-        let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some();
+        // A store can still have an edit that was evicted before its original was deleted (V11.2).
+        let of_original = self.deletion_of_original(channel, &entry);
+        let is_deleted = self.cx.deletions.find(channel, entry.id()).is_some()
+            || of_original.is_some_and(|deletion| deletion.author.is_some());
         let group = self.cx.channels.get_or_create(channel);
         let most = self.cx.channels.origin_limit(group, config);
         let message_ts =

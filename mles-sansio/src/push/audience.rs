@@ -6,6 +6,7 @@ use alloc::string::String;
 use super::allowances::Allowances;
 use super::message::Shown;
 use super::slots::Slots;
+use crate::alert::relation::person;
 use crate::api::Name;
 use crate::history::IdRange;
 
@@ -72,13 +73,5 @@ impl Audience {
     /// The endpoints of this uid's person.
     pub(super) fn endpoints_of(&self, uid: &str) -> impl Iterator<Item = &Name> + use<'_> {
         self.people.get(person(uid)).into_iter().flatten()
-    }
-}
-
-/// A uid without the `-2` to `-9` of further devices.
-pub(super) fn person(uid: &str) -> &str {
-    match uid.as_bytes() {
-        [_, .., b'-', b'2'..=b'9'] => &uid[..uid.len() - 2],
-        _ => uid,
     }
 }

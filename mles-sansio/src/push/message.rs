@@ -5,9 +5,11 @@ use alloc::string::String;
 
 use super::Preview;
 use crate::Arc;
+use crate::access::{Floor, Original, Sight};
 use crate::alert::sequence::{State, Version};
 use crate::alert::{self, Alert, Captioned, Priority, Reaction};
 use crate::api::{Kind, Record};
+use crate::channel::Originals;
 
 const PREVIEW_CHARS: usize = 200;
 
@@ -31,7 +33,14 @@ pub(super) enum Manner {
 pub(super) struct Shown {
     pub(super) preview: Arc<Preview>,
     pub(super) ts: u64,
-    pub(super) date: u64,
+    date: u64,
+    original: Option<Original>,
+}
+
+impl Shown {
+    pub(super) fn is_visible(&self, floor: Floor) -> bool {
+        floor.admits_at(self.ts, self.date) && floor.sight(self.original) == Sight::Visible // V4.5, V11.3
+    }
 }
 
 pub(super) struct Message {
@@ -44,7 +53,7 @@ pub(super) struct Message {
 }
 
 impl Message {
-    pub(super) fn read(entry: &Record) -> Self {
+    pub(super) fn read(entry: &Record, originals: &Originals<'_>) -> Self {
         let payload = &entry.frame.payload;
         let mut text = match entry.frame.kind {
             Kind::Text => ends(payload),
@@ -85,6 +94,7 @@ impl Message {
             preview,
             ts,
             date: entry.date(),
+            original: originals.of(entry),
         };
         Self {
             shown,

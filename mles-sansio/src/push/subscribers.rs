@@ -19,6 +19,7 @@ use crate::access::Floor;
 use crate::access::Rules;
 use crate::api::limits::BATCH;
 use crate::api::{ConnId, GroupId, Instant, Key, Name, Record};
+use crate::channel::Channel;
 use crate::context::Context;
 use crate::wire::header;
 use crate::wire::push::{Request, SERVER_ID_MAX, Tag, device_hash};
@@ -220,11 +221,11 @@ impl Subscribers {
         if cx.now.unix.saturating_sub(it.date()) > NEWS_AGE_MAX {
             return;
         }
-        let channel = cx.channels.get(group).map_or("", |channel| &channel.name);
-        if header::announced(&it.frame, channel).is_some() {
+        let is_message = |channel: &&Channel| header::announced(&it.frame, &channel.name).is_none();
+        let Some(channel) = cx.channels.get(group).filter(is_message) else {
             return;
-        }
-        let message = Message::read(it);
+        };
+        let message = Message::read(it, &channel.originals());
         if message.is_end {
             self.end_alert(cx, group, &message.shown.preview); // N2.6
         }
@@ -330,9 +331,7 @@ impl Subscribers {
             panic!("a device that is due has a subscription");
         };
         let count = device.messages(audience) - device.seen;
-        let latest = device
-            .latest(audience)
-            .filter(|it| floor.admits_at(it.ts, it.date)); // V4.5
+        let latest = device.latest(audience).filter(|it| it.is_visible(floor)); // V4.5
         let latest = latest.filter(|_| count > device.notified);
         // Only a mention wakes a device that wants nothing else.
         let idle = device.mentions.is_none().then(|| id.0.clone());

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use crate::alert::sequence::{Search, State, Version};
 use crate::alert::{Fields, Priority};
-use crate::api::{Frame, Record};
+use crate::api::{EntryId, Frame, Record};
 use crate::control::SERVER_UID;
 
 /// A title contains this many characters of a channel's name.
@@ -32,9 +32,11 @@ pub(super) fn alarm(
     compose(channel, "is silent", text, State::Open)
 }
 
-pub(super) fn recovery(channel: &str, since: u64) -> Report {
+pub(super) fn recovery(channel: &str, since: u64, alarm: Option<EntryId>) -> Report {
     let text = format!("It had been silent since {}.", date(since));
-    compose(channel, "is back", text, State::Resolved)
+    let mut report = compose(channel, "is back", text, State::Resolved);
+    report.alarm = alarm;
+    report
 }
 
 fn compose(channel: &str, words: &str, text: String, state: State) -> Report {
@@ -50,6 +52,7 @@ fn compose(channel: &str, words: &str, text: String, state: State) -> Report {
         fields,
         text,
         version,
+        alarm: None,
     }
 }
 
@@ -58,6 +61,8 @@ pub(crate) struct Report {
     fields: Fields,
     text: String,
     version: Version,
+    /// The alert that a recovery resolves, which may have left the window.
+    pub(crate) alarm: Option<EntryId>,
 }
 
 impl Report {
@@ -68,8 +73,12 @@ impl Report {
         mut earlier: impl Iterator<Item = &'a Record>,
     ) -> Frame {
         let mut search = Search::new(self.version, SERVER_UID.into(), None, &self.fields);
-        _ = earlier.try_for_each(|record| search.visit(channel, record));
-        let version = search.finish();
+        let found = earlier.try_for_each(|record| search.visit(channel, record));
+        let mut version = search.finish();
+        if found.is_continue() {
+            version.first = self.alarm;
+            version.is_calmed = self.alarm.is_some();
+        }
         version.add_tags(&mut self.fields);
         Frame::text(self.fields.compose(&self.text) + &version.reference())
     }

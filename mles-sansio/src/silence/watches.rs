@@ -11,7 +11,7 @@ use core::time::Duration;
 use super::{Expectations, Input, Output, WATCHES_MAX, Watch, text};
 use crate::access::Channels;
 use crate::api::limits::{BATCH, NUMBER_MAX};
-use crate::api::{self, GroupId, Instant, Name};
+use crate::api::{self, EntryId, GroupId, Instant, Name};
 use crate::context::{Context, Deadline, Work};
 use crate::feed::Scope;
 
@@ -58,6 +58,8 @@ struct Watched {
     /// A rule names it. Otherwise a prefix has matched it.
     is_exact: bool,
     state: State,
+    /// See [`Watch::alarm`].
+    alarm: Option<EntryId>,
     /// The time of its newest message.
     newest: Option<(u64, u64)>,
     deadline: Instant,
@@ -115,10 +117,11 @@ impl Watches {
             return;
         }
         let since = watch.silent_since.map(|since| since.min(NUMBER_MAX));
-        let (Some(since), Some(it)) = (since, self.by_name.get(&name)) else {
+        let (Some(since), Some(it)) = (since, self.by_name.get_mut(&name)) else {
             return;
         };
         if it.state == State::Fine {
+            it.alarm = watch.alarm;
             let state = match it.newest.is_some_and(|(_, date)| date > since) {
                 true => State::Back(since),
                 false => State::Silent(since),
@@ -145,6 +148,7 @@ impl Watches {
             expected,
             is_exact,
             state: State::Fine,
+            alarm: None,
             newest: None,
             deadline,
             queued: deadline,
@@ -230,8 +234,8 @@ impl Watches {
         })
     }
 
-    /// Returns the alarm channel and a message for it, if one is due.
-    pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, text::Report)> {
+    /// Returns the alarm channel, and the new state of a watch with its report, if one is due.
+    pub(crate) fn take_due(&mut self, cx: &mut Context) -> Option<(Name, (Watch, text::Report))> {
         let now = cx.now.mono;
         self.armed.take_if(|at| *at <= now);
         let mut message = None;
@@ -249,10 +253,10 @@ impl Watches {
         Some((self.expectations.as_ref()?.alarm_channel.clone(), message?))
     }
 
-    fn examine(&mut self, cx: &mut Context, name: &Name) -> Option<text::Report> {
+    fn examine(&mut self, cx: &mut Context, name: &Name) -> Option<(Watch, text::Report)> {
         let it = &self.by_name[name];
         let (silent_since, frame) = match it.state {
-            State::Back(since) => (None, text::recovery(name, since)),
+            State::Back(since) => (None, text::recovery(name, since, it.alarm)),
             State::Fine | State::Silent(_) if self.due(it) > cx.now.mono => {
                 self.enqueue(cx, name, self.due(it));
                 return None;
@@ -265,8 +269,16 @@ impl Watches {
             }
         };
         self.set_state(cx, name, silent_since.map_or(State::Fine, State::Silent));
-        emit(cx, Output::Watching(Watch::new(name.clone(), silent_since)));
-        Some(frame)
+        Some((Watch::new(name.clone(), silent_since), frame))
+    }
+
+    /// The report of [`take_due`](Self::take_due) is published, as a version of the alert with this id.
+    pub(crate) fn note_report(&mut self, cx: &mut Context, mut watch: Watch, alert: EntryId) {
+        watch.alarm = watch.silent_since.and(Some(alert));
+        if let Some(watched) = self.by_name.get_mut(&watch.channel) {
+            watched.alarm = watch.alarm;
+        }
+        emit(cx, Output::Watching(watch));
     }
 
     /// A channel that a prefix has matched is held unless it is silent, so a dead one can expire.

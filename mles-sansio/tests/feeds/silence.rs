@@ -159,3 +159,18 @@ fn a_watched_channel_is_bridged_after_a_restart() {
     let is_dial = |output: &Output| matches!(output, Output::DialBridge { .. });
     assert!(outputs.iter().any(is_dial), "{outputs:?}");
 }
+
+#[test]
+fn a_recovery_resolves_an_alarm_that_has_left_the_history() {
+    let mut server = server();
+    server.post("house.pump=on");
+    server.wait(20 * MINUTE);
+    let alarm = server.records.last().unwrap().1.id();
+    (0..10).for_each(|number| server.post(&format!("house.alarms={number}")));
+    server.post("house.pump=on");
+    server.wait(MINUTE);
+
+    let recovery = alarms(&server).pop().unwrap();
+    let version = Version::of(&Alert::parse(&recovery)).unwrap();
+    assert_eq!((version.first, version.is_calmed), (Some(alarm), true));
+}

@@ -29,6 +29,7 @@ mod routes;
 mod servers;
 mod start;
 mod status;
+mod versions;
 
 const ADMIN: &str = "kq3v7xw2m5rap3vux7qdkfm2ab";
 const ALICE: &str = "cp22plyqf3gpexdflp4ytx5eub";

@@ -7,7 +7,7 @@ use std::fs::File;
 use bytes::Bytes;
 use mles_sansio::EntryId;
 use mles_sansio::history::{Archived, Fetch, Fetched, Position, Progress};
-use mles_sansio::internal::{Found, Visitor};
+use mles_sansio::internal::{Found, Visitor, Wanted};
 
 use crate::history::base::selection::{Candidate, Filter};
 use crate::history::base::unavailable::Unavailable;
@@ -43,6 +43,14 @@ pub(crate) trait FileReader: fmt::Debug + Send + Sync {
     ) -> Result<Vec<u64>, Unavailable>;
 
     fn find(&self, channel: &str, id: EntryId) -> Result<Found, Unavailable>;
+
+    /// Passes the wanted messages to `visit`, newest first.
+    fn scan_related(
+        &self,
+        channel: &str,
+        wanted: Wanted<'_>,
+        visit: Visitor<'_>,
+    ) -> Result<(), Unavailable>;
 
     /// Replaces stubs by their payloads, unless these have expired.
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable>;

@@ -200,7 +200,9 @@ impl Services {
     pub fn page(&self, caller: Caller, request: PageRequest<'_>) -> Option<Page> {
         let reading = self.history.reading(caller).ok()?;
         let mut page = reading.page(request, u64::MAX).ok()?;
-        reading.load(&mut page, request.stubs).ok()?;
+        reading
+            .load(&mut Vec::from_iter(&mut page.messages), request.stubs)
+            .ok()?;
         Some(page)
     }
 
@@ -237,7 +239,8 @@ impl Services {
         let Found::Message(message) = reading.view.find(id).ok()? else {
             return None;
         };
-        reading.delete(&message.record, None).ok()
+        let others = reading.view.other_versions(&message).ok()?;
+        reading.delete(id, Some(message.record), others, None).ok()
     }
 
     /// `mles erase --channel`, with `--name` or `--since`. Returns whether it has succeeded, or `None` if it has done

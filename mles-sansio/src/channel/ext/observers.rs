@@ -27,12 +27,12 @@ impl Channel {
     }
 
     /// The groups of the feeds that may read a message with this position and date.
-    pub(crate) fn feeds(&self, (ts, date): (u64, u64)) -> impl Iterator<Item = GroupId> {
+    pub(crate) fn feeds(&self, (ts, date): (u64, u64)) -> impl Iterator<Item = &Observer> {
         let reads = move |it: &&Observer| {
             let is_visible = it.from.admits_at(ts, date); // Z2.1
             is_visible && it.id != GroupId::SILENCE
         };
-        self.observers.iter().filter(reads).map(|it| it.id)
+        self.observers.iter().filter(reads)
     }
 }
 

@@ -1,5 +1,6 @@
 //! The readers of a message that do not get the plain broadcast.
 
+use crate::alert::relation::may_refer;
 use crate::api::Record;
 use crate::channel::Channel;
 
@@ -18,10 +19,11 @@ pub(crate) struct Readers {
 
 impl Channel {
     pub(crate) fn readers(&self, record: &Record) -> Readers {
+        let floor = self.members.floor;
         Readers {
             with_token: self.members.with_token,
             with_stubs: self.members.with_stubs,
-            is_restricted: !self.members.floor.admits(record),
+            is_restricted: !floor.admits(record) || floor.hides_any() && may_refer(&record.frame),
             is_observed: !self.observers.is_empty(),
             has_subscriptions: self.has_subscriptions,
         }

@@ -266,9 +266,10 @@ pub fn answer_feed<R: Rows>(
             }
             ControlFlow::Continue(())
         })?;
-        batch.messages[known..]
-            .iter_mut()
-            .try_for_each(|(_, message)| rows.load(message))?;
+        for (_, message) in &mut batch.messages[known..] {
+            rows.load(message)?;
+            rows.find_original(message)?;
+        }
     }
     Ok(Fetched {
         feed: Some(Box::new(batch)),

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
-use super::{Queries, View, Visitor};
+use super::{Queries, Related, View, Visitor};
 use crate::history::{Archived, Position};
 
 /// Limit on the payloads of a page, in bytes. A single message may exceed it.
@@ -39,6 +39,8 @@ pub struct Page {
     pub next: Option<Position>,
     /// Whether this is the newest page, and messages may be missing after it.
     pub precedes_hole: bool,
+    /// What belongs to each message, after [`View::add_related`].
+    pub related: Vec<Related>,
 }
 
 impl<A: Queries> View<A> {
@@ -95,6 +97,39 @@ impl<A: Queries> View<A> {
             probe = low + high.saturating_sub(low).div_ceil(2);
         }
         Ok(Position::before_time(end))
+    }
+
+    /// Adds the related messages to a page, and drops its oldest messages if it then exceeds the limit (V11.4).
+    pub fn add_related(
+        &self,
+        page: &mut Page,
+        stubs: Option<u64>,
+        limit: u64,
+    ) -> Result<(), A::Error> {
+        page.bytes = 0;
+        let mut related = Vec::new();
+        let mut groups = self.gather(&page.messages)?;
+        for message in page.messages.iter_mut().rev() {
+            let mut others = groups.take_last(message);
+            let all = others.iter_mut().chain([message]);
+            let bytes: u64 = all
+                .map(|message| message.apply_stubs(stubs) + message.overhead())
+                .sum();
+            if !related.is_empty() && page.bytes + bytes > limit.min(PAGE_BYTES) {
+                break;
+            }
+            page.bytes += bytes;
+            related.push(others);
+        }
+
+        let excess = page.messages.len() - related.len();
+        if excess > 0 {
+            page.messages.drain(..excess);
+            page.next = Some(Position::of(&page.messages[0].record));
+        }
+        related.reverse();
+        page.related = related;
+        Ok(())
     }
 
     /// Walks backwards until the page is full, or the search has done its share of work.

@@ -5,7 +5,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::deletion::Cause;
-use crate::access::Rights;
+use crate::access::{Rights, Sight};
 use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
 use crate::channel::{Channel, Mark, Noticed, Refill};
 use crate::history::log::DeletionLog;
@@ -224,10 +224,21 @@ impl Node {
         let visible = messages.filter(|it| floor.admits(it) && it.ts >= expired_before); // V4.2, V4.5
         let mut messages: Vec<Record> = visible.cloned().collect();
         messages.sort_unstable_by_key(|it| it.order());
+        let mut withheld = Vec::new();
+        if let Some(originals) = channel.clone().next().map(Channel::originals) {
+            messages.retain(|record| {
+                let sight = originals.sight(floor, record); // V11.3
+                withheld.extend((sight == Sight::Unknown).then(|| Position::of(record)));
+                sight == Sight::Visible
+            });
+        }
         let skips = channel
             .clone()
             .flat_map(|channel| channel.skips(&self.cx.deletions));
-        let skips = skips.filter(|skip| skip.ts >= from).collect();
+        let skips = skips
+            .filter(|skip| skip.ts >= from)
+            .chain(withheld)
+            .collect();
         let losses = channel.flat_map(Channel::losses);
         Ok(Window {
             messages,
@@ -250,6 +261,7 @@ impl Node {
             run_start: self.cx.clock.started,
             from,
             floor,
+            rules: self.sessions.shared_rules(),
             expired_before,
         })
     }

@@ -5,7 +5,8 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::access::Rights;
+use crate::access::{Rights, owner_or_uid};
+use crate::alert::relation::{Reference, Role, may_refer};
 use crate::api::{ConnId, GroupId, Instant, Name, Record};
 use crate::history::{self, DeleteRefusal, Deletion};
 use crate::node::Node;
@@ -80,22 +81,74 @@ impl Node {
         }
         let mut deletion = Deletion::new(caller.channel.clone(), message.id().into(), message.ts);
         deletion.sent.extend(message.sent);
+        deletion.set_author(&message.uid); // V11.2
         self.delete(deletion, Cause::Local);
         Ok(())
     }
 
-    /// Applies a deletion, and deletes other copies of its messages.
+    /// Applies a deletion, and deletes other copies and later versions of its messages.
     pub(crate) fn delete(&mut self, deletion: Deletion, cause: Cause) {
-        let (channel, mut sent) = (deletion.channel.clone(), deletion.sent.clone());
-        let removed = self.apply_deletion(deletion, cause);
-        sent.extend(removed.iter().filter_map(|it| it.sent));
-        let window = self.cx.channels.by_name(&channel).into_iter();
-        let messages = window.flat_map(|it| it.known_messages());
-        let copies = messages.filter(|it| it.sent.is_some_and(|it| sent.contains(&it)));
-        let copies = copies.map(|it| Deletion::new(channel.clone(), it.id().into(), it.ts));
-        for copy in copies.collect::<Vec<_>>() {
-            self.apply_deletion(copy, Cause::Local); // V3.4
-        }
+        let channel = deletion.channel.clone();
+        let mut removed = self.apply_deletion(deletion.clone(), cause);
+
+        let sent = removed.iter().filter_map(|it| it.sent);
+        let sent = Vec::from_iter(sent.chain(deletion.sent.iter().copied()));
+        let is_copy = |record: &Record| record.sent.is_some_and(|it| sent.contains(&it));
+        removed.extend(self.delete_where(&channel, is_copy)); // V3.4
+
+        // Without an archive, nothing says who has written an evicted message.
+        let is_kept = self
+            .cx
+            .config
+            .retentions()
+            .is_some_and(|rules| rules.kept(&channel).is_some());
+        let authors = BTreeMap::from_iter(removed.iter().map(|it| (it.id(), &*it.uid)));
+        self.delete_where(&channel, |record| {
+            Reference::of(&record.uid, &record.frame).is_some_and(|Reference { role, target }| {
+                let author = authors.get(&target).copied();
+                let assumed = (!is_kept).then_some(&*record.uid);
+                (author.is_some() || deletion.range.contains(target))
+                    && deletion.extends_to(role, &record.uid, author.or(assumed)) // V11.2
+            })
+        });
+    }
+
+    fn delete_where(&mut self, channel: &Name, matches: impl Fn(&Record) -> bool) -> Vec<Record> {
+        let window = self.cx.channels.by_name(channel).into_iter();
+        let found = window
+            .flat_map(|it| it.known_messages())
+            .filter(|it| matches(it));
+        let found = found.map(|it| Deletion::new(channel.clone(), it.id().into(), it.ts));
+        let found = Vec::from_iter(found);
+        let apply = |deletion| self.apply_deletion(deletion, Cause::Local);
+        found.into_iter().flat_map(apply).collect()
+    }
+
+    /// If a message is an edit of a deleted message: the deletion of that original (V11.2).
+    pub(crate) fn deletion_of_original(&self, channel: &str, record: &Record) -> Option<&Deletion> {
+        let edit = Reference::of(&record.uid, &record.frame).filter(|it| it.role == Role::Edit)?;
+        let deletion = self.cx.deletions.find(channel, edit.target)?;
+        deletion.may_be_by(&record.uid).then_some(deletion)
+    }
+
+    /// The deletion that a new message needs, because its original was deleted before it arrived.
+    #[inline]
+    pub(crate) fn late_edit(&self, group: GroupId, record: &Record) -> Option<Deletion> {
+        let channel = may_refer(&record.frame).then(|| self.cx.channels.get(group))??;
+        self.deletion_of_original(&channel.name, record)?;
+        Some(Deletion::new(
+            channel.name.clone(),
+            record.id().into(),
+            record.ts,
+        ))
+    }
+
+    /// Whether two uids may edit each other's messages.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn is_one_person(&self, one: &str, other: &str) -> bool {
+        let rules = self.sessions.rules();
+        owner_or_uid(rules, one) == owner_or_uid(rules, other)
     }
 
     /// Returns the messages that have left the window.

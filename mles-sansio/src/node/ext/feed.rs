@@ -2,7 +2,7 @@
 
 use crate::access::Refusal;
 use crate::api::{GroupId, Notice, Now, Output, Record};
-use crate::channel::Readers;
+use crate::channel::{Channel, Readers};
 use crate::feed::{self, List, NamesState};
 use crate::node::Node;
 use crate::publish::{Caller, Identity};
@@ -50,10 +50,15 @@ impl Node {
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
+        let is_needed = |channel: &&Channel| channel.observers.iter().any(|it| it.from.hides_any());
+        let original = channel
+            .filter(is_needed)
+            .and_then(|channel| channel.originals().of(record));
         send_to_feeds(
             &mut self.cx,
             group,
             (record.ts, record.date()),
+            original,
             |stamps, name| feed::entry(stamps, name, record),
         );
         self.note_message(group, (record.ts, record.date()));

@@ -2,7 +2,9 @@
 
 use alloc::vec::Vec;
 
+use crate::alert::relation::Reference;
 use crate::api::GroupId;
+use crate::control::SERVER_UID;
 use crate::node::Node;
 use crate::silence::{Input, Watch};
 
@@ -21,10 +23,16 @@ impl Node {
         if self.cx.shutting_down {
             return;
         }
-        if let Some((channel, report)) = self.silence.take_due(&mut self.cx) {
+        if let Some((channel, (watch, mut report))) = self.silence.take_due(&mut self.cx) {
+            report
+                .alarm
+                .take_if(|id| self.deletion_of(&channel, *id).is_some());
             let earlier = Vec::from_iter(self.history(&channel));
             let frame = report.frame(&channel, earlier.into_iter().rev());
-            self.announce(&channel, frame);
+            let update = Reference::of(SERVER_UID, &frame);
+            let id = self.announce(&channel, frame);
+            let alert = update.map_or(id, |update| update.target);
+            self.silence.note_report(&mut self.cx, watch, alert);
         }
         self.follow_watches();
     }

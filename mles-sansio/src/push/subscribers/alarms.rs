@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 
 use super::Subscribers;
 use crate::alert::Priority;
+use crate::alert::relation::person;
 use crate::api::limits::BATCH;
 use crate::api::{GroupId, Instant, Name};
 use crate::context::Context;
 use crate::history::IdRange;
-use crate::push::audience::person;
 use crate::push::message::Shown;
 use crate::push::{Notification, Output};
 
@@ -122,7 +122,7 @@ impl Subscribers {
             }
             let device = &self.devices[&id];
             // V4.5
-            if self.floor(cx, device).admits_at(alarm.ts, alarm.date) {
+            if alarm.is_visible(self.floor(cx, device)) {
                 self.emit(Output::Notify(Notification {
                     subscription: device.stored.subscription.clone(),
                     latest: alarm.preview,

@@ -4,11 +4,12 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::Subscribers;
+use crate::alert::relation::person;
 use crate::api::{GroupId, Record};
+use crate::channel::Originals;
 use crate::context::Context;
 use crate::history::IdRange;
 use crate::push::Preview;
-use crate::push::audience::person;
 use crate::push::message::{Manner, Message, Shown};
 
 impl Subscribers {
@@ -66,7 +67,10 @@ impl Subscribers {
         let is_accepted = |record: &&Record| {
             record.ts >= audience.since && arriving.is_none_or(|new| new.id != record.id())
         };
-        let counted = counted(channel.history.messages().filter(is_accepted).collect());
+        let counted = counted(
+            channel.history.messages().filter(is_accepted).collect(),
+            &channel.originals(),
+        );
         let remaining = counted.iter().filter(|it| !is_gone(&it.preview));
         audience.reset_latest(remaining.cloned());
         for (name, endpoints) in &audience.people {
@@ -96,11 +100,12 @@ impl Subscribers {
 }
 
 /// The messages that count as unseen, oldest first.
-fn counted(mut records: Vec<&Record>) -> Vec<Shown> {
+fn counted(mut records: Vec<&Record>, originals: &Originals<'_>) -> Vec<Shown> {
     records.sort_unstable_by_key(|record| record.order());
     let mut ended = BTreeSet::new();
     let mut counted = Vec::new();
-    for message in records.into_iter().rev().map(Message::read) {
+    for record in records.into_iter().rev() {
+        let message = Message::read(record, originals);
         let preview = &message.shown.preview;
         let alert = (preview.uid.clone(), preview.replaces.unwrap_or(preview.id));
         if message.manner == Manner::Ordinary && !ended.contains(&alert) {

@@ -6,9 +6,10 @@ use alloc::vec::Vec;
 use super::mentions::Mentions;
 use super::{Device, DeviceId, Subscribers, tag_of};
 use crate::alert::first_word;
+use crate::alert::relation::person;
 use crate::api::Key;
 use crate::context::Context;
-use crate::push::audience::{Audience, person};
+use crate::push::audience::Audience;
 use crate::push::{Cause, Output, SUBSCRIPTIONS_MAX, Stored, Subscription};
 
 /// Limit on the devices of one person and key on a channel (N3.4).

@@ -4,9 +4,10 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::{Device, Subscribers};
+use crate::alert::relation::person;
 use crate::api::GroupId;
 use crate::push::Preview;
-use crate::push::audience::{Audience, person};
+use crate::push::audience::Audience;
 use crate::push::message::{Message, Shown};
 
 /// A device remembers this many mentions, in case the latest ones are deleted.

@@ -54,6 +54,10 @@ impl Sessions {
         self.check_all(cx)
     }
 
+    pub(crate) fn shared_rules(&self) -> Option<Arc<Rules>> {
+        self.access.rules.clone()
+    }
+
     pub(crate) fn rules(&self) -> Option<&Rules> {
         self.access.rules.as_deref()
     }

@@ -256,6 +256,10 @@ impl Sessions {
         // An archive that is behind does not know of the newest messages, which can have expired all the same.
         let is_complete =
             is_complete && (fetched.progress == Progress::End || !window.lacks_expired(0));
+        let is_complete = is_complete
+            && !catch_up
+                .plan
+                .lacks_original(channel, session, cx.node_id, 0);
         // The last batch counts in the budget of the history, so a large one is not the last.
         if !continues && cost <= cx.config.history_bytes / 16 {
             // If its message is gone, only the next answer can confirm it (E3.2).

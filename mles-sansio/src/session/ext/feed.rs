@@ -7,6 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use crate::access::{Denial, Refusal, Rules};
+use crate::access::{Original, Sight};
 use crate::api::{
     CloseReason, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation,
 };
@@ -310,19 +311,25 @@ pub(crate) fn send_to_feeds(
     cx: &mut Context,
     group: GroupId,
     time: (u64, u64),
+    original: Option<Original>,
     compose: impl Fn(&Stamps, &str) -> Frame,
 ) {
     let Some(channel) = cx.channels.get(group) else {
         return;
     };
     let mut frame = None;
-    for group in channel.feeds(time) {
-        let frame = frame.get_or_insert_with(|| compose(&cx.stamps, &channel.name));
-        let (except, frames) = (None, frame.clone().into());
+    for feeds in channel.feeds(time) {
+        let frame = match feeds.from.sight(original) {
+            Sight::Visible => frame
+                .get_or_insert_with(|| compose(&cx.stamps, &channel.name))
+                .clone(),
+            Sight::Hidden => continue,
+            Sight::Unknown => Frame::text(GAP_NOTICE), // V11.3
+        };
         cx.out.emit(Output::Broadcast {
-            group,
-            except,
-            frames,
+            group: feeds.id,
+            except: None,
+            frames: frame.into(),
         });
     }
 }

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use super::feed::Feed;
 use super::feed_position::confirmed;
 use super::feed_replay::Source;
+use crate::access::{Original, Sight};
 use crate::api::{ConnId, EntryId, Frame, Name, Record};
 use crate::context::Context;
 use crate::feed::{self, Cursor, Start};
@@ -146,14 +147,16 @@ impl FeedProgress {
             // An archive without stamps has made its own selection below the start.
             let is_new = self.remaining.takes(&key.channel, record)
                 || stamp < self.start.from && record.date() >= self.start.earliest_date;
-            let is_hidden = !feed.scope.admits(&key.channel, record); // V4.5
+            let floor = feed.scope.floor(&key.channel).unwrap_or_default();
+            let sight = floor.sight(message.original); // V11.3
+            let is_hidden = !feed.scope.admits(&key.channel, record) || sight == Sight::Hidden; // V4.5
             if is_new && !is_deleted && !is_hidden && !message.is_repeat {
                 if self.is_out_of_order(&key) {
                     frames.push(Frame::text(GAP_NOTICE));
                 }
-                let frame = match message.stub {
-                    Some(_) => Frame::text(GAP_NOTICE),
-                    None => feed::entry(&cx.stamps, &key.channel, record),
+                let frame = match message.stub.is_some() || sight == Sight::Unknown {
+                    true => Frame::text(GAP_NOTICE),
+                    false => feed::entry(&cx.stamps, &key.channel, record),
                 };
                 bytes += record.cost().max(frame.payload.len() as u64);
                 frames.push(frame);
@@ -187,7 +190,7 @@ impl FeedProgress {
         if self.end.is_some() {
             return has_gap.then(|| Frame::text(GAP_NOTICE));
         }
-        let held = held(sources).map(|(key, record, _)| (key, record.ts));
+        let held = held(sources).map(|(key, record, ..)| (key, record.ts));
         let newest = held.chain(archive.newest.clone()).max();
         let newest = newest.map(|(key, ts)| {
             let cursor = cx.stamps.cursor(&key.channel, key.id, ts, key.stamp);
@@ -213,17 +216,20 @@ impl FeedProgress {
         let archived = archived.into_iter().filter(|(key, _)| is_due(key));
         let mut archived = BTreeMap::from_iter(archived.map(|row| (id_of(&row.0), row)));
         let mut merged = BTreeMap::new();
-        for (key, record, mut is_repeat) in held(sources) {
+        for (key, record, mut is_repeat, mut original) in held(sources) {
             // An archive without stamps will not offer a late message again, and the window may evict it meanwhile.
             if cx.stamps.are_stored() || horizon.is_none_or(|last| key <= *last) {
                 // The archive also knows the first copies that have left the window. If the window has
                 // both copies, it decides alone, because another run may have archived them in reverse.
-                let row = archived.remove(&id_of(&key));
-                is_repeat = is_repeat.or(row.map(|(_, row)| row.is_repeat));
+                if let Some((_, row)) = archived.remove(&id_of(&key)) {
+                    is_repeat = is_repeat.or(Some(row.is_repeat));
+                    original = row.original;
+                }
             }
             if is_due(&key) && key.stamp >= self.start.from {
                 let mut message = Archived::from(record.clone());
                 message.is_repeat = is_repeat == Some(true); // V7.6
+                message.original = original;
                 merged.insert(key, message);
             }
         }
@@ -232,16 +238,20 @@ impl FeedProgress {
     }
 }
 
-/// The readable messages of the windows, and whether each is a repeat, if its window knows that.
-fn held<'a>(sources: &[Source<'a>]) -> impl Iterator<Item = (FeedKey, &'a Record, Option<bool>)> {
+/// The readable messages of the windows, with what each window knows: whether it is a repeat, and its original.
+fn held<'a>(
+    sources: &[Source<'a>],
+) -> impl Iterator<Item = (FeedKey, &'a Record, Option<bool>, Option<Original>)> {
     sources.iter().flat_map(|&(channel, from)| {
         let messages = channel.history.newest_messages();
         let readable = messages.take_while(move |record| record.ts >= from);
-        readable.map(|record| {
+        let originals = channel.originals();
+        readable.map(move |record| {
             (
                 FeedKey::new(record.stamp, record.id(), &channel.name),
                 record,
                 channel.history.is_later_copy(record),
+                originals.of(record),
             )
         })
     })

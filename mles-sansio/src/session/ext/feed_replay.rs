@@ -6,6 +6,7 @@ use super::feed::Feed;
 use super::feed_catch_up::FeedProgress;
 use super::feed_position::{confirmed, locate};
 use super::plan::{Outlook, Plan};
+use crate::access::Sight;
 use crate::api::{ConnId, Frame, LagCause, Output, Record};
 use crate::channel::Channel;
 use crate::context::{Context, Deadline};
@@ -18,6 +19,7 @@ use crate::wire::header::Extensions;
 struct Candidate<'a> {
     channel: &'a str,
     record: &'a Record,
+    sight: Sight,
 }
 
 /// A matching channel, and the time before which its messages are hidden or expired (V4.2, V4.5).
@@ -73,10 +75,17 @@ impl Feed {
             let visible = visible.take_while(|it| it.ts >= *from); // V4.5
             let floor = self.scope.floor(&channel.name).unwrap_or_default();
             let visible = visible.filter(|record| floor.admits(record));
-            for (count, record) in (0..).zip(visible) {
+            let originals = channel.originals();
+            let visible = visible.map(|record| (record, originals.sight(floor, record)));
+            let visible = visible.filter(|(_, sight)| *sight != Sight::Hidden); // V11.3
+            for (count, (record, sight)) in (0..).zip(visible) {
                 let is_repeat = channel.history.is_repeat(record); // V7.6
                 let channel = &*channel.name;
-                let it = Candidate { channel, record };
+                let it = Candidate {
+                    channel,
+                    record,
+                    sight,
+                };
                 work += 1;
                 newest = newest
                     .filter(|newest| rank(newest) > rank(&it))
@@ -90,6 +99,8 @@ impl Feed {
         }
         selected.reverse();
         selected.retain(|it| remaining.takes(it.channel, it.record));
+        let is_unsure = selected.iter().any(|it| it.sight == Sight::Unknown);
+        selected.retain(|it| it.sight == Sight::Visible);
         let passed = start
             .as_ref()
             .filter(|start| !start.is_date)
@@ -103,7 +114,7 @@ impl Feed {
             let has_lost = self.latest_loss(cx, &start, &sources, |_| true).is_some(); // Z3.2
             // The windows know of all messages since the start of this run.
             let is_earlier = start.is_date || start.from < cx.stamps.first().max(started);
-            let needs_archive = is_cut || has_lost || is_earlier || has_gap;
+            let needs_archive = is_cut || is_unsure || has_lost || is_earlier || has_gap;
             // Z3.4
             if needs_archive && last >= REPLAY_MAX as u64 && self.may_read_archive(cx) {
                 return Replay {
@@ -116,13 +127,17 @@ impl Feed {
         } else if last > 0 {
             has_gap |= is_unplaced || self.lacks_latest(cx, &sources); // Z3.2
         }
-        has_gap |= is_cut; // Z3.2
-        let newest = newest.map(|Candidate { channel, record }| {
-            let cursor = cx
-                .stamps
-                .cursor(channel, record.id(), record.ts, record.stamp);
-            (record.stamp, cursor)
-        });
+        has_gap |= is_cut || is_unsure; // Z3.2, V11.3
+        let newest = newest.map(
+            |Candidate {
+                 channel, record, ..
+             }| {
+                let cursor = cx
+                    .stamps
+                    .cursor(channel, record.id(), record.ts, record.stamp);
+                (record.stamp, cursor)
+            },
+        );
         let unchanged = cursor.filter(|_| newest.is_none() && !has_gap);
         let cursor = unchanged.unwrap_or_else(|| {
             confirmed(cx, newest, self.end_of_notices(cx, &sources).max(passed))

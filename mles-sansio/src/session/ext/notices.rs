@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use super::feed::send_to_feeds;
 use super::feed_catch_up::FeedProgress;
 use super::live_stubs::Item;
+use crate::access::Sight;
 use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
 use crate::context::Context;
 use crate::history::IdRange;
@@ -40,7 +41,7 @@ impl Sessions {
             self.note_gap_in_catch_up(conn, ts);
         }
         self.note_overtaken(group, ts);
-        send_to_feeds(cx, group, (ts, ts), |_, _| Frame::text(GAP_NOTICE)); // Z2.4
+        send_to_feeds(cx, group, (ts, ts), None, |_, _| Frame::text(GAP_NOTICE)); // Z2.4
         self.send_to_members(cx, group, |_, session| {
             let is_concerned = session.is_live() && concerns_from(session)? <= ts; // V2.4
             is_concerned.then(|| Frame::text(GAP_NOTICE).into())
@@ -88,11 +89,19 @@ impl Sessions {
         bare: &Frames,
     ) {
         let enveloped = envelope::entry(record);
+        let channel = cx.channels.get(group);
+        let original = channel.and_then(|channel| channel.originals().of(record));
         let mut in_line = Vec::new();
         self.send_to_members(cx, group, |conn, session| {
             let may_read = session.rights().may_read() && session.floor().admits(record); // V4.5
             let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
-            let receives = may_read && is_recipient;
+            let sight = session.floor().sight(original); // V11.3
+            if may_read && is_recipient && sight == Sight::Unknown {
+                return session
+                    .notices_from()
+                    .map(|_| Frame::text(GAP_NOTICE).into());
+            }
+            let receives = may_read && is_recipient && sight == Sight::Visible;
             if receives && session.gets_live_stubs() {
                 in_line.push(conn);
                 return None;

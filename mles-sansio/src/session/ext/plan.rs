@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::device::Device;
 use super::receipts::EndedSenders;
 use super::reports::Reports;
+use crate::access::{Floor, Sight};
 use crate::api::limits::NUMBER_MAX;
 use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
 use crate::channel::{Channel, Comparison, Form};
@@ -37,7 +38,7 @@ pub(crate) struct Plan {
     pub(super) floor: u64,
     /// The same for the dates that the client has chosen.
     earliest_date: u64,
-    key_floor: crate::access::Floor,
+    pub(super) key_floor: Floor,
     pub(super) expired_before: u64,
     /// The channel's retention, if it is kept.
     pub(super) keep: Option<Retention>,
@@ -194,6 +195,26 @@ impl Plan {
         }
     }
 
+    /// Whether the replay of the window omits an edit, because its original may be hidden (V11.3).
+    pub(super) fn lacks_original(
+        &self,
+        channel: &Channel,
+        session: &Session,
+        node: NodeId,
+        from: u64,
+    ) -> bool {
+        let originals = channel.originals();
+        self.key_floor.hides_any()
+            && channel.known_messages().any(|record| {
+                record.ts >= from
+                    && originals.sight(self.key_floor, record) == Sight::Unknown
+                    && matches!(
+                        self.form(record, session, node),
+                        Form::Entry | Form::Stub(_)
+                    )
+            })
+    }
+
     pub(super) fn compare<'a>(
         &'a self,
         cx: &'a Context,
@@ -273,7 +294,8 @@ impl Plan {
         let floor = window.floor;
         let has_archive = self.keep.is_some_and(Retention::keeps_older);
         let wants_old = window.has_start && self.last() != Some(0);
-        let needs_archive = has_archive && wants_old && window.needs_archive(); // V4.3
+        let lacks_original = self.lacks_original(channel, session, cx.node_id, floor);
+        let needs_archive = has_archive && wants_old && (window.needs_archive() || lacks_original); // V4.3
         // Without a start of its own, a replay starts at its oldest message.
         if nth_newest.is_none() && self.start().is_none() && window.has_start {
             window.floor = floor.max(times.first().copied().unwrap_or(after_all));
@@ -309,7 +331,8 @@ impl Plan {
         let outlook = Outlook {
             start,
             overtaken,
-            has_gap: has_void_start || wants_any && (window.has_gap(waiter) || is_overtaken),
+            has_gap: has_void_start
+                || wants_any && (window.has_gap(waiter) || is_overtaken || lacks_original),
             has_void_start,
             needs_archive: may_read && needs_archive,
             unknown_id: window.unknown_id(),

@@ -1,10 +1,12 @@
 //! What the extensions add to a replay (spec: E1, E2, Q4, V1, V4.3).
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::plan::{Outlook, Plan};
 use super::watch;
 use crate::Arc;
+use crate::access::Sight;
 use crate::api::{ConnId, Frame, Output, Record};
 use crate::channel::{Form, Replay};
 use crate::context::Context;
@@ -68,9 +70,19 @@ impl Plan {
         let since = self.since.as_ref();
         let start =
             watched.and_then(|(last, channel)| watch::replay_start(cx, channel, last, since));
+        let channel = cx.channels.get(session.group)?;
+        let originals = channel.originals();
+        let candidates = self.key_floor.hides_any().then(|| channel.known_messages());
+        let withheld = candidates
+            .into_iter()
+            .flatten()
+            .filter(|record| originals.sight(self.key_floor, record) != Sight::Visible);
+        let withheld = BTreeSet::from_iter(withheld.map(|record| record.id()));
+
         let form = |record: &Record| match self.form(record, session, node) {
             _ if start.is_some_and(|start| record.order() <= start) => Form::Omitted,
             Form::Entry | Form::Stub(_) if !may_read => Form::Omitted, // A5.2
+            Form::Entry | Form::Stub(_) if withheld.contains(&record.id()) => Form::Omitted, // V11.3
             form @ (Form::Omitted | Form::Entry | Form::Receipt(_) | Form::Stub(_)) => form,
         };
         cx.channels

@@ -3,6 +3,7 @@
 const STAMPS: &str = "only a restart shows whether a server has stamps";
 const WEBHOOKS: &str =
     "no client depends on it, so the tester checks only a simple webhook, in Q3.12";
+const VERSIONS: &str = "a server need not read the chat format";
 const CLOCKS: &str = "the tester cannot set the server's clock";
 const REPAIR_TIMES: &str =
     "a server chooses its own pauses between comparisons, which can last a day";
@@ -162,6 +163,10 @@ pub const UNJUDGED: &[(&str, &str)] = &[
     ("V8.4", CLOCKS),
     ("V8.5", CLOCKS),
     ("V8.6", CLOCKS),
+    ("V11.1", VERSIONS),
+    ("V11.2", VERSIONS),
+    ("V11.3", VERSIONS),
+    ("V11.4", VERSIONS),
     ("V6.6", STAMPS),
     ("Z3.5", STAMPS),
     ("Z3.6", STAMPS),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mles_sansio::history::{Deletion, IdRange};
+use mles_sansio::internal::{Reference, person};
 use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
 
 use crate::Node;
@@ -19,7 +20,7 @@ pub(crate) struct Filter {
     pub(crate) name: Option<String>,
     pub(crate) channel: Option<String>,
     pub(crate) id: Option<EntryId>,
-    /// Also selects the edits of the message `id` by this sender, which contain its text.
+    /// Also selects the later versions of the message `id` by this sender.
     pub(crate) editor: Option<Name>,
     /// The earliest date, in microseconds since 1970.
     pub(crate) since: Option<u64>,
@@ -58,13 +59,18 @@ impl Filter {
             && self.name.as_deref().is_none_or(|name| name == it.uid)
             && self.id.is_none_or(|id| {
                 id == it.id
-                    || self
-                        .editor
-                        .as_ref()
-                        .is_some_and(|editor| it.is_edit(id, editor))
+                    || self.editor.as_ref().is_some_and(|editor| {
+                        it.is_version_of(id) && person(it.uid) == person(editor)
+                    })
             })
             && (self.since.unwrap_or(0)..=self.latest()).contains(&it.date)
             && self.until.is_none_or(|until| it.ts <= until)
+    }
+
+    /// Whether it selects one message with all its versions, whatever their keys and dates are.
+    pub(crate) fn is_whole_message(&self) -> bool {
+        let has_date = self.since.is_some() || self.before.is_some();
+        self.id.is_some() && self.who.is_none() && self.name.is_none() && !has_date
     }
 
     /// Whether it selects all messages of a channel up to some time.
@@ -96,8 +102,8 @@ pub(crate) struct Candidate<'a> {
     pub(crate) uid: &'a str,
     pub(crate) who: Option<&'a str>,
     pub(crate) sent: Option<Sent>,
-    /// The end of its text. A filter without an editor does not look at it.
-    pub(crate) text_end: &'a [u8],
+    pub(crate) is_file: bool,
+    pub(crate) reference: Option<Reference>,
 }
 
 impl<'a> Candidate<'a> {
@@ -110,33 +116,32 @@ impl<'a> Candidate<'a> {
             uid: &record.uid,
             who,
             sent: record.sent,
-            text_end: match record.frame.kind {
-                Kind::Text => &record.frame.payload,
-                Kind::Binary => &[],
-            },
+            is_file: record.frame.kind == Kind::Binary,
+            reference: Reference::of(&record.uid, &record.frame),
         }
     }
 
-    /// See `spec/chat.md`. A user's second session has a name such as `alice-2`.
-    fn is_edit(&self, id: EntryId, editor: &str) -> bool {
-        fn person(uid: &str) -> &[u8] {
-            match uid.as_bytes() {
-                [person @ .., b'-', b'2'..=b'9'] | person => person,
-            }
-        }
-        person(self.uid) == person(editor)
-            && self
-                .text_end
-                .ends_with(format!(" (corrects {id})").as_bytes())
+    fn is_version_of(&self, id: EntryId) -> bool {
+        self.reference
+            .is_some_and(|claim| claim.is_version() && claim.target == id)
     }
+}
+
+/// The message that a filter names by its id.
+#[derive(Debug)]
+pub(crate) struct Named {
+    pub(crate) uid: Name,
+    pub(crate) is_file: bool,
+    pub(crate) reference: Option<Reference>,
 }
 
 /// Selected messages, as runs of consecutive ids. Each message counts once, wherever it was found.
 #[derive(Debug, Default)]
 pub(crate) struct Selection {
     runs: BTreeMap<Name, BTreeMap<EntryId, Deletion>>,
-    /// The sender of the message that the filter names by its id.
-    pub(crate) author: Option<Name>,
+    pub(crate) named: Option<Named>,
+    /// The senders of the corrections that name that message.
+    pub(crate) editors: BTreeSet<Name>,
     /// See [`Count::unlabelled`].
     unlabelled: BTreeSet<String>,
     /// The lowest number of each channel and server that is too new. After a wrong clock, older ones can follow it.
@@ -157,6 +162,9 @@ impl Selection {
     }
 
     pub(crate) fn add(&mut self, filter: &Filter, it: &Candidate<'_>) {
+        if filter.id.is_some_and(|id| it.is_version_of(id)) {
+            self.editors.insert(it.uid.into());
+        }
         if !filter.matches(it) {
             let who = it.who.or(filter.who.as_deref());
             if self.unlabelled.len() < NAMES_MAX && filter.matches(&Candidate { who, ..*it }) {
@@ -172,7 +180,11 @@ impl Selection {
             return;
         }
         if filter.id == Some(it.id) {
-            self.author = Some(it.uid.into());
+            self.named = Some(Named {
+                uid: it.uid.into(),
+                is_file: it.is_file,
+                reference: it.reference,
+            });
         }
         let runs = self.runs.entry(it.channel.clone()).or_default();
         let earlier = runs
@@ -222,6 +234,9 @@ impl Selection {
                 (last.range.high, last.newest) = (run.range.high, run.newest.max(last.newest));
                 run.sent.into_iter().for_each(|sent| last.add_sent(sent));
             } else {
+                if let Some(editor) = filter.editor.as_ref().filter(|_| filter.is_whole_message()) {
+                    run.set_author(editor);
+                }
                 run.range.low = if is_whole { 1 } else { run.range.low };
                 deletions.push(run);
             }

@@ -6,7 +6,6 @@ use std::path::Path;
 use super::redelete;
 use super::revive::DeletedIds;
 use super::source::open;
-use crate::history::base::location::folder_of;
 use crate::history::base::selection::{Candidate, Filter};
 use crate::history::file::select::{select_from_archive, select_from_window};
 use crate::history::file::trouble::Trouble;
@@ -43,7 +42,7 @@ pub fn count_lacking(old: &Path, new: &Path) -> Result<u64, Trouble> {
         count += u64::from(is_unseen && is_lacking(message));
     })?;
 
-    select_from_archive(&old_file, &folder_of(old), &all, &mut |message| {
+    select_from_archive(&old_file, &all, &mut |message| {
         let is_unseen = !in_windows.contains(&(message.channel.clone(), message.id));
         count += u64::from(is_unseen && is_lacking(message));
     })?;

@@ -115,7 +115,7 @@ impl Job<'_> {
             ..Filter::default()
         };
         let mut selection = Selection::default();
-        select(connection, &folder_of(self.path), &filter, &mut |message| {
+        select(connection, &filter, &mut |message| {
             selection.add(&filter, &message)
         })?;
         let messages = selection.count().messages;

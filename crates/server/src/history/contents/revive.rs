@@ -18,6 +18,7 @@ use super::redelete;
 use super::source::open;
 use crate::history::base::location::folder_of;
 use crate::history::base::platform::Machine;
+use crate::history::file::archive::notes::HAS_REFERENCES;
 use crate::history::file::checksum;
 use crate::history::file::connection::connect;
 use crate::history::file::payloads::{FileId, INLINE_MAX, locate};
@@ -52,6 +53,7 @@ pub fn apply(path: &Path, deletions: &[Deletion], mut used: UsedIds) -> Result<u
     revival.move_window()?;
     revival.move_archive()?;
     if revival.count > 0 {
+        connection.execute("DELETE FROM guard WHERE name = ?", [HAS_REFERENCES])?;
         // A feed's cursor may be past the revived messages, so the feed needs a gap notice (Z3.6).
         connection.execute(
             "INSERT INTO arrival (id) VALUES (1) ON CONFLICT DO UPDATE SET last_entry = NULL",

@@ -5,6 +5,7 @@
 //! | `insert`, `write` | adds and removes messages and holes |
 //! | `senders` | the message numbers that are stored of each sender |
 //! | `repeats` | finds the messages that two servers have accepted |
+//! | `references` | records the originals of edits, and finds the edits of deleted messages |
 //! | `copies`, `tombstones` | stores what a peer supplies, and keeps deleted messages from returning |
 //! | `skipped` | remembers that nothing was missing before a deleted message |
 //! | `payloads` | turns messages without an intact payload file into stubs |
@@ -37,6 +38,7 @@ mod insert;
 pub(crate) mod notes;
 mod payloads;
 pub(crate) mod read;
+pub(crate) mod references;
 pub(crate) mod repeats;
 pub(crate) mod room;
 pub(crate) mod senders;
@@ -82,6 +84,7 @@ impl Archive {
         repeats::search_once(connection)?;
         tombstones::adopt_log(connection, &self.settings.retentions)?;
         self.files.settle(connection)?;
+        references::record_once(connection, &self.files.folder)?;
         let count_holes = || number(connection, "SELECT count(*) FROM hole").ok();
         let holes = count_holes();
         self.with_tables(connection, |tables| {
@@ -111,6 +114,7 @@ impl Archive {
         let result = work(&mut tables)?;
         self.omissions.lacks_room |= tables.omissions.lacks_room;
         self.omissions.has_new_holes |= tables.omissions.has_new_holes;
+        self.omissions.refused.append(&mut tables.omissions.refused);
         self.omissions
             .restored
             .append(&mut tables.omissions.restored);

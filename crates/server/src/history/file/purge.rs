@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use mles_sansio::history::{Deletion, IdRange, Retentions};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
-use super::archive::{repeats, skipped, tombstones};
+use super::archive::{references, repeats, skipped, tombstones};
 use super::tables::deletions;
 use super::tables::kept::has_archive;
 use super::trouble::Trouble;
@@ -56,15 +56,18 @@ impl Purge {
     }
 
     /// Every deletion enters the file here. It is final with this transaction, however many steps its rows need.
-    /// Returns the deletions that it has added for other copies of the messages (V3.4).
+    /// Returns the deletions that it has added for other copies and later versions of the messages (V3.4, V11.2).
     pub(crate) fn begin(
         &mut self,
         connection: &Connection,
         deletions: &[Deletion],
         retentions: &Retentions,
     ) -> Result<Vec<Deletion>, Trouble> {
-        let copies = repeats::take_copies(connection, deletions)?;
-        let deletions = &[deletions, &copies].concat();
+        let mut added = repeats::take_copies(connection, deletions)?;
+        for deletion in [deletions, &added].concat() {
+            added.extend(references::versions_of(connection, &deletion)?);
+        }
+        let deletions = &[deletions, &added].concat();
 
         deletions::record(connection, deletions)?;
         for deletion in deletions {
@@ -89,7 +92,7 @@ impl Purge {
             connection.prepare_cached(insert)?.execute(values)?;
             self.has_work = true;
         }
-        Ok(copies)
+        Ok(added)
     }
 
     pub(crate) fn has_work(&self) -> bool {

@@ -17,7 +17,7 @@ const APPLICATION: i64 = 0x4d6c_6573;
 const VERSION: i64 = 3;
 
 /// In the order in which they were added. A salvage identifies a column by its place.
-const LATER_COLUMNS: [(&str, &str, &str); 10] = [
+const LATER_COLUMNS: [(&str, &str, &str); 15] = [
     ("entry", "sent", "TEXT"),
     ("entry", "who", "TEXT"),
     ("entry", "checksum", "INTEGER"),
@@ -27,13 +27,20 @@ const LATER_COLUMNS: [(&str, &str, &str); 10] = [
     ("archived", "file_checksum", "INTEGER"),
     ("archived", "stamp", "INTEGER"),
     ("archived", "date", "INTEGER"),
+    ("archived", "role", "INTEGER"),
+    ("archived", "target_server", "INTEGER"),
+    ("archived", "target_seq", "INTEGER"),
+    ("archived", "sequence", "INTEGER"),
     ("kept", "stamp", "INTEGER"),
+    ("watch", "alarm", "TEXT"),
 ];
 
 /// What needs those columns, and the table of the trusted time, which only [`convert`] reads.
 const REST: &str = "
     CREATE INDEX IF NOT EXISTS archived_by_stamp ON archived (channel, stamp, server, seq, ts) WHERE stamp NOT NULL;
     CREATE INDEX IF NOT EXISTS archived_by_date ON archived (channel, date) WHERE date NOT NULL;
+    CREATE INDEX IF NOT EXISTS archived_by_target ON archived (channel, target_server, target_seq, role, ts) WHERE role NOT NULL;
+    CREATE INDEX IF NOT EXISTS archived_by_sequence ON archived (channel, sequence, ts) WHERE sequence NOT NULL;
     DROP VIEW IF EXISTS message;
     CREATE VIEW message AS
     SELECT datetime(ifnull(date, ts) / 1000000, 'unixepoch') AS time, channel.name AS channel, uid, payload

@@ -1,26 +1,20 @@
 //! Searches the whole file for the messages of a filter.
 
 use std::collections::{BTreeMap, HashSet};
-use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom};
-use std::path::Path;
 
 use mles_sansio::{EntryId, Name, Sent};
 use rusqlite::Connection;
 
-use super::archive::read::Channel;
+use super::archive::references;
 use super::tables::kept::has_archive;
 use super::tables::window::stored;
 use super::trouble::Trouble;
 use crate::history::base::selection::{Candidate, Filter};
 
-/// The rows that can be edits of a message: those that were archived later, or are dated at most
-/// an hour earlier. A repair changes the order of arrival, and the clocks of peers can differ by
-/// an hour. If the archive lacks the message, these are all rows of the channel.
-const MESSAGE_AND_LATER: &str = "id IN (\
-    WITH message AS (SELECT id, ts FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3) \
-    SELECT id FROM main.archived INDEXED BY archived_by_time WHERE channel = ?1 \
-    AND (id > (SELECT id FROM message) OR ts >= ifnull((SELECT ts FROM message), 0) - 3600e6))";
+/// A message, and the rows that refer to it. With `OR`, SQLite would read the whole channel.
+const BY_ID: &str = "id IN (SELECT id FROM archived WHERE channel = ?1 AND server = ?2 AND seq = ?3 \
+    UNION ALL SELECT id FROM archived \
+    WHERE channel = ?1 AND target_server = ?2 AND target_seq = ?3 AND role NOT NULL)";
 
 /// A position is never before its date, and most rows have no other date.
 const BY_DATE: &str =
@@ -29,13 +23,12 @@ const BY_DATE: &str =
 /// Passes at least those messages to `visit` that match the filter.
 pub(crate) fn select(
     connection: &Connection,
-    folder: &Path,
     filter: &Filter,
     visit: &mut dyn FnMut(Candidate<'_>),
 ) -> Result<(), Trouble> {
     select_from_window(connection, filter, visit)?;
     match has_archive(connection)? {
-        true => select_from_archive(connection, folder, filter, visit),
+        true => select_from_archive(connection, filter, visit),
         false => Ok(()),
     }
 }
@@ -62,28 +55,20 @@ pub(crate) fn select_from_window(
 
 pub(crate) fn select_from_archive(
     connection: &Connection,
-    folder: &Path,
     filter: &Filter,
     visit: &mut dyn FnMut(Candidate<'_>),
 ) -> Result<(), Trouble> {
     let mut select =
         connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let (condition, values) = match (filter.id, &filter.editor) {
-        (Some(id), None) => (
-            "channel = ?1 AND server = ?2 AND seq = ?3",
-            [id.server, id.number],
-        ),
-        (Some(id), Some(_)) => (MESSAGE_AND_LATER, [id.server, id.number]),
-        (None, _) => (BY_DATE, [filter.since.unwrap_or(0), filter.latest()]),
+    let (condition, values) = match filter.id {
+        Some(id) => (BY_ID, [id.server, id.number]),
+        None => (BY_DATE, [filter.since.unwrap_or(0), filter.latest()]),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
-    let content = filter
-        .editor
-        .as_ref()
-        .map_or("NULL, NULL", |_| "payload, has_file");
     let select = format!(
-        "SELECT server, seq, ts, uid, who, sent, {content}, ifnull(date, ts) FROM archived WHERE {condition}"
+        "SELECT server, seq, ts, uid, who, sent, ifnull(date, ts), typeof(payload) = 'blob', {} FROM archived WHERE {condition}",
+        references::COLUMNS
     );
     let mut select = connection.prepare(&select)?;
     for channel in channels {
@@ -99,22 +84,16 @@ pub(crate) fn select_from_archive(
             };
             let known = highest.entry(id.server).or_default();
             *known = id.number.max(*known);
-            let file = match text(6)?.and(row.get::<_, Option<bool>>(7)?) {
-                Some(true) => Channel::open(connection, folder, &name)?.open_payload(id)?,
-                Some(false) | None => None,
-            };
-            let file_end = file.map(end_of).transpose()?;
             visit(Candidate {
                 channel: &name,
                 id,
                 ts: number(2)?,
-                date: number(8)?,
+                date: number(6)?,
                 uid: text(3)?.unwrap_or_default(),
                 who: text(4)?,
                 sent: text(5)?.and_then(Sent::parse),
-                text_end: file_end
-                    .as_deref()
-                    .unwrap_or(text(6)?.unwrap_or_default().as_bytes()),
+                is_file: row.get(7)?,
+                reference: references::parse(row, 8),
             });
         }
         // The selection makes one range of the oldest messages, unless a newer message is among their numbers.
@@ -138,51 +117,11 @@ pub(crate) fn select_from_archive(
                     uid: "",
                     who: None,
                     sent: None,
-                    text_end: &[],
+                    is_file: false,
+                    reference: None,
                 });
             }
         }
     }
     Ok(())
-}
-
-/// Enough of a payload for the marker of an edit.
-fn end_of(mut file: File) -> io::Result<Vec<u8>> {
-    let mut end = Vec::new();
-    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(64)))?;
-    file.read_to_end(&mut end)?;
-    Ok(end)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::history::file::schema;
-
-    #[test]
-    fn the_search_for_edits_skips_only_what_is_older_by_date_and_by_arrival() {
-        let connection = Connection::open_in_memory().unwrap();
-        schema::migrate(&connection, 0).unwrap();
-        // In the order of their arrival. Number 3 is the message, and number 6 is on another channel.
-        let rows = "INSERT INTO kept (name, retention) VALUES ('a', 'forever'), ('b', 'forever'); \
-            INSERT INTO archived (channel, ts, server, seq, uid, payload) VALUES \
-            (1, 1e9, 7, 1, 'ann', ''), (1, 2e9, 7, 2, 'ann', ''), (1, 5e9, 7, 3, 'ann', ''), \
-            (1, 1e9, 7, 4, 'ann', ''), (1, 6e9, 7, 5, 'ann', ''), (2, 7e9, 7, 6, 'ann', '')";
-        connection.execute_batch(rows).unwrap();
-        let candidates = |number| {
-            let filter = Filter {
-                channel: Some("a".to_owned()),
-                id: Some(EntryId { server: 7, number }),
-                editor: Some("ann".into()),
-                ..Filter::default()
-            };
-            let mut numbers = Vec::new();
-            let mut visit = |candidate: Candidate<'_>| numbers.push(candidate.id.number);
-            select_from_archive(&connection, Path::new(""), &filter, &mut visit).unwrap();
-            numbers
-        };
-
-        assert_eq!(candidates(3), [2, 3, 4, 5]);
-        assert_eq!(candidates(9), [1, 2, 3, 4, 5], "the archive lacks it");
-    }
 }

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use mles_sansio::Name;
+use mles_sansio::internal::{Reference, Role};
+
 use super::History;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
 use crate::history::base::selection::{Candidate, Count, Filter, Selection};
@@ -54,7 +57,7 @@ pub(crate) struct Eraser(pub(crate) History);
 
 impl Eraser {
     pub(crate) fn count(&self, filter: &Filter) -> Result<Count, String> {
-        let (selection, _) = self.select(filter)?;
+        let (selection, _) = self.search(&self.with_versions(filter)?)?;
         Ok(selection.count())
     }
 
@@ -66,7 +69,8 @@ impl Eraser {
         progress: OnProgress<'_>,
     ) -> Result<Erased, String> {
         progress(Progress::begin(SEARCHING));
-        let (selection, is_complete) = self.select(filter)?;
+        let filter = &self.with_versions(filter)?;
+        let (selection, is_complete) = self.search(filter)?;
         let count = selection.count();
         let unreached = self.0.ask(|thread| unreached(thread.node()));
         let mut unreached = unreached.ok_or(STOPPING)?;
@@ -134,22 +138,57 @@ impl Eraser {
             .map_err(|_| STOPPING)?
     }
 
+    /// Extends a filter with an id to the other versions of that message (V11.2).
+    fn with_versions(&self, filter: &Filter) -> Result<Filter, String> {
+        let mut widened = filter.clone();
+        let Some((id, channel)) = filter.id.zip(filter.channel.clone()) else {
+            return Ok(widened);
+        };
+        let look_up = |id| {
+            self.search(&Filter {
+                id: Some(id),
+                ..filter.clone()
+            })
+        };
+        let (Selection { named, editors, .. }, _) = look_up(id)?;
+        let Some(named) = named else {
+            // Versions can outlast their original.
+            let deletion = self
+                .0
+                .ask(move |thread| thread.node().deletion_of(&channel, id).cloned());
+            let deletion = deletion.ok_or(STOPPING)?;
+            let may_be_author = |uid: &Name| deletion.as_ref().is_none_or(|it| it.may_be_by(uid));
+            widened.editor = editors
+                .into_iter()
+                .find(may_be_author)
+                .filter(|_| filter.is_whole_message());
+            return Ok(widened);
+        };
+        widened.editor = Some(named.uid.clone());
+
+        let version = named
+            .reference
+            .filter(|claim| claim.is_version() && filter.is_whole_message());
+        if let Some(Reference { role, target }) = version {
+            // Anybody can write an edit that names the message of somebody else.
+            let counts = match look_up(target)?.0.named {
+                Some(original) if original.is_file && role == Role::Edit => false,
+                Some(original) => self
+                    .0
+                    .ask(move |thread| thread.node().is_one_person(&original.uid, &named.uid))
+                    .ok_or(STOPPING)?,
+                None => true,
+            };
+            widened.id = Some(if counts { target } else { id });
+        }
+        Ok(widened)
+    }
+
     /// Also returns whether the selection is complete. It is not while messages wait for the archive.
-    fn select(&self, filter: &Filter) -> Result<(Selection, bool), String> {
+    fn search(&self, filter: &Filter) -> Result<(Selection, bool), String> {
         if filter.only_rewrites() {
             return Ok((Selection::default(), true));
         }
-        let (selection, is_complete) = self.search(filter)?;
-        match selection.author {
-            None => Ok((selection, is_complete)),
-            editor => self.search(&Filter {
-                editor,
-                ..filter.clone()
-            }),
-        }
-    }
-
-    fn search(&self, filter: &Filter) -> Result<(Selection, bool), String> {
         let is_archived = |channel: &str| self.0.retentions.kept(channel).is_some();
         if self.0.remote.is_some() && filter.channel.as_deref().is_none_or(is_archived) {
             return Err(

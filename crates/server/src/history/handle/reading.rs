@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use mles_sansio::access::Rights;
 use mles_sansio::history::{self, Archived, DeleteRefusal, Position, Retention};
-use mles_sansio::internal::{Coverage, Found, Page, PageRequest, Queries, View, Visitor};
+use mles_sansio::internal::{
+    Coverage, Found, OtherVersions, Page, PageRequest, Queries, View, Visitor, Wanted,
+};
 use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
 
@@ -43,6 +45,10 @@ impl Queries for ChannelReader<'_> {
 
     fn find(&self, id: EntryId) -> Result<Found, Unavailable> {
         self.reader.find(&self.channel, id)
+    }
+
+    fn scan_related(&self, wanted: Wanted<'_>, visit: Visitor<'_>) -> Result<(), Unavailable> {
+        self.reader.scan_related(&self.channel, wanted, visit)
     }
 
     fn unseen(&self, ids: &[EntryId]) -> Result<Vec<EntryId>, Unavailable> {
@@ -142,13 +148,16 @@ impl Reading<'_> {
         self.view.page_within(request, limit)
     }
 
-    /// Loads the payloads of a page that the archive stores apart.
-    pub(crate) fn load(&self, page: &mut Page, stubs: Option<u64>) -> Result<(), Unavailable> {
-        let mut apart = Vec::from_iter(
-            page.messages
-                .iter_mut()
-                .filter(|message| message.lacks_payload(stubs)),
-        );
+    /// Loads the payloads that the archive stores apart.
+    pub(crate) fn load(
+        &self,
+        messages: &mut [&mut Archived],
+        stubs: Option<u64>,
+    ) -> Result<(), Unavailable> {
+        let apart = messages
+            .iter_mut()
+            .filter(|message| message.lacks_payload(stubs));
+        let mut apart = Vec::from_iter(apart.map(|message| &mut **message));
         match &self.view.archive {
             Some(archive) if !apart.is_empty() => archive.reader.load(&archive.channel, &mut apart),
             Some(_) | None => Ok(()),
@@ -180,33 +189,52 @@ impl Reading<'_> {
         }
     }
 
-    /// Deletes a message and its copies. Returns whether the deletion is stored.
+    /// Deletes a message, and its other versions as far as the caller may (V11.2). `named` is `None` if the message
+    /// is deleted already. Returns whether the deletion is stored.
     pub(crate) fn delete(
         &self,
-        record: &Record,
+        id: EntryId,
+        named: Option<Record>,
+        others: OtherVersions,
         token: Option<String>,
     ) -> Result<bool, DeleteRefusal> {
-        let (caller, message) = (self.caller.clone(), Box::new(record.clone()));
-        let answer = self.history.ask(|thread| {
-            let input = history::Input::Delete {
-                caller,
-                message,
-                token,
+        let caller = self.caller.clone();
+        let answer = self.history.ask(move |thread| {
+            let earlier = thread.node().deletion_of(&caller.channel, id).cloned();
+            let mut delete = |message| {
+                let input = history::Input::Delete {
+                    caller: caller.clone(),
+                    message: Box::new(message),
+                    token: token.clone(),
+                };
+                match thread.step(input.into()) {
+                    Some(Output::History(history::Output::Answer(result))) => result,
+                    _ => Err(STOPPING),
+                }
             };
-            let Output::History(history::Output::Answer(result)) = thread.step(input.into())?
-            else {
-                return None;
-            };
-            Some(result.map(|()| thread.commit()))
-        });
-        let commit = answer.flatten().ok_or(STOPPING)??;
-        Ok(self.is_stored(record.id(), commit))
-    }
 
-    /// Waits for the deletion of a message that is gone already. Returns whether it is stored.
-    pub(crate) fn finish_deletion(&self, id: EntryId) -> Result<bool, DeleteRefusal> {
-        let commit = self.history.erase(Vec::new());
-        Ok(self.is_stored(id, commit.ok_or(STOPPING)?))
+            // The named message goes last, so that a repeated request still finds the others.
+            match others {
+                OtherVersions::Original(original) => match delete(original) {
+                    Err(DeleteRefusal::NotAuthor) => named.map_or(Ok(()), delete)?,
+                    result => result?,
+                },
+                OtherVersions::Later(mut others) => {
+                    others
+                        .retain(|other| earlier.as_ref().is_none_or(|it| it.may_be_by(&other.uid)));
+                    for other in others {
+                        match delete(other) {
+                            Err(DeleteRefusal::NotAuthor) => {}
+                            result => result?,
+                        }
+                    }
+                    named.map_or(Ok(()), delete)?;
+                }
+            }
+            Ok(thread.commit())
+        });
+        let commit = answer.ok_or(STOPPING)??;
+        Ok(self.is_stored(id, commit))
     }
 
     fn is_stored(&self, deleted: EntryId, commit: Commit) -> bool {

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use mles_sansio::EntryId;
 use mles_sansio::history::{Archived, Fetch, Fetched, Position, Progress, Rows, answer};
-use mles_sansio::internal::{Found, Queries, Visitor};
+use mles_sansio::internal::{Found, Queries, Visitor, Wanted};
 
 use super::{FileReader, Payload};
 use crate::history::base::selection::{Candidate, Filter};
@@ -31,6 +31,15 @@ impl FileReader for ReadPool {
         self.channel(channel, |rows| rows.find(id))
     }
 
+    fn scan_related(
+        &self,
+        channel: &str,
+        wanted: Wanted<'_>,
+        visit: Visitor<'_>,
+    ) -> Result<(), Unavailable> {
+        self.channel(channel, |rows| rows.scan_related(wanted, visit))
+    }
+
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {
         self.channel(channel, |it| {
             messages.iter_mut().try_for_each(|message| it.load(message))
@@ -54,9 +63,7 @@ impl FileReader for ReadPool {
         filter: &Filter,
         visit: &mut dyn FnMut(Candidate<'_>),
     ) -> Result<(), Unavailable> {
-        self.read(false, |connection| {
-            select(connection, &self.folder, filter, visit)
-        })
+        self.read(false, |connection| select(connection, filter, visit))
     }
 
     fn remaining_deleted(&self) -> Result<u64, Unavailable> {

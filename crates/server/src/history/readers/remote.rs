@@ -3,6 +3,7 @@
 //! This server checks permissions, hides deleted messages and composes pages, as it does with an archive of its own. The
 //! archive server only answers the queries of [`FileReader`], to anyone who proves the peer key.
 
+use std::ops::ControlFlow;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -15,7 +16,7 @@ use mles_common::io::thread::{SERVICE, lock, spawn};
 use mles_sansio::history::{
     Archived, FETCH_BYTES, Fetch, Fetched, Input, Position, Progress, Retentions,
 };
-use mles_sansio::internal::{Found, Visitor};
+use mles_sansio::internal::{Found, Visitor, Wanted};
 use mles_sansio::{EntryId, Key};
 use wire::{Answer, Query};
 
@@ -33,6 +34,9 @@ const FETCHERS: usize = 2;
 
 /// The first query of a scan is for this many messages, which is enough for a usual page.
 const FIRST_SCAN: u64 = 64;
+
+/// Limit on the messages that a search for versions examines.
+const RELATED_SCAN: usize = 2000;
 
 /// The archive server may need this long to store a message, in microseconds. An older one is missing there.
 const LAG_MAX: u64 = 5_000_000;
@@ -172,6 +176,27 @@ impl FileReader for RemoteArchive {
             Answer::Found(found) => Ok(found),
             Answer::Scanned { .. } | Answer::Fetched { .. } | Answer::Unseen(_) => Err(mismatch()),
         }
+    }
+
+    /// The archive server has no query for this, so only its newest messages count.
+    fn scan_related(
+        &self,
+        channel: &str,
+        wanted: Wanted<'_>,
+        visit: Visitor<'_>,
+    ) -> Result<(), Unavailable> {
+        let mut examined = 0;
+        self.scan_back(channel, Position::END, 0, &mut |message| {
+            if wanted.matches(&message) {
+                _ = visit(message);
+            }
+            examined += 1;
+            match examined < RELATED_SCAN {
+                true => ControlFlow::Continue(()),
+                false => ControlFlow::Break(()),
+            }
+        })
+        .map(drop)
     }
 
     fn load(&self, channel: &str, messages: &mut [&mut Archived]) -> Result<(), Unavailable> {

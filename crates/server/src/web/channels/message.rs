@@ -2,7 +2,7 @@
 
 use mles_connection::http::Head;
 use mles_sansio::history::{Archived, DeleteRefusal};
-use mles_sansio::internal::Found;
+use mles_sansio::internal::{Found, OtherVersions};
 use mles_sansio::publish::Caller;
 use mles_sansio::{EntryId, Kind};
 
@@ -41,11 +41,15 @@ impl Channels {
     ) -> Result<Response, Setback> {
         let method = request.head.method();
         let reading = self.reading(request, caller)?;
+        let token = request.head.values("mles-token").next();
+        let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
         let response = match (reading.view.find(id).map_err(unavailable)?, method) {
             (Found::Message(message), "DELETE") => {
-                let token = request.head.values("mles-token").next();
-                let token = token.map(|token| String::from_utf8_lossy(token).into_owned());
-                deleted(request, reading.delete(&message.record, token))
+                let others = reading.view.other_versions(&message).map_err(unavailable)?;
+                deleted(
+                    request,
+                    reading.delete(id, Some(message.record), others, token),
+                )
             }
             (Found::Message(message), _) => {
                 match Download::of(&reading, *message, &self.responses)? {
@@ -55,7 +59,11 @@ impl Channels {
             }
             // The first request may have got 202, so this one waits for the file too.
             (Found::Gone { .. }, "DELETE") if reading.view.deleted_at(id).is_some() => {
-                deleted(request, reading.finish_deletion(id))
+                let left = reading.view.corrections_of(id).map_err(unavailable)?;
+                deleted(
+                    request,
+                    reading.delete(id, None, OtherVersions::Later(left), token),
+                )
             }
             (Found::Gone { .. }, _) => Ok(gone()),
             (Found::Unknown, _) => Ok(unknown()),

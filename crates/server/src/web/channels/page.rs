@@ -1,4 +1,4 @@
-//! Pages of older messages, and search (spec: V6.1, V6.2).
+//! Pages of older messages, and search (spec: V6.1, V6.2, V11.4).
 
 use std::cell::Cell;
 use std::fmt::{self, Write};
@@ -7,7 +7,7 @@ use bytes::Bytes;
 use mles_connection::json::line::{Content, Layout, Line, write_payload};
 use mles_sansio::history::Archived;
 use mles_sansio::history::Position;
-use mles_sansio::internal::PageRequest;
+use mles_sansio::internal::{self, PageRequest, Related};
 use mles_sansio::publish::Caller;
 
 use super::Channels;
@@ -66,22 +66,28 @@ impl Channels {
         };
         let selected = reading.page(wanted, self.responses.page_bytes());
         let mut selected = failure.take().map_or(selected, Err).map_err(unavailable)?;
+        // An archive server would have to send its newest messages for every page.
+        let is_current =
+            query.is_current && !(reading.is_remote() && reading.view.archive.is_some());
+        if is_current || query.search.is_some() {
+            let limit = self.responses.page_bytes();
+            reading
+                .view
+                .add_related(&mut selected, query.stubs, limit)
+                .map_err(unavailable)?;
+        }
+
         let reservation = self.responses.reserve(selected.bytes)?;
-        reading
-            .load(&mut selected, query.stubs)
-            .map_err(unavailable)?;
+        let related = selected.related.iter_mut().flat_map(Related::iter_mut);
+        let mut all = Vec::from_iter(selected.messages.iter_mut().chain(related));
+        reading.load(&mut all, query.stubs).map_err(unavailable)?;
         // The budget does not count the payload behind a stub.
-        for message in selected
-            .messages
-            .iter_mut()
-            .filter(|message| message.stub.is_some())
-        {
+        for message in all.into_iter().filter(|message| message.stub.is_some()) {
             message.record.entry.frame.payload = Bytes::new();
         }
         let page = Page {
-            messages: selected.messages,
-            next: selected.next,
-            precedes_hole: selected.precedes_hole,
+            selected,
+            is_current,
             _reservation: reservation,
         };
         let response = Response::new(200)
@@ -121,34 +127,57 @@ impl Write for Draft {
 }
 
 struct Page {
-    messages: Vec<Archived>,
-    next: Option<Position>,
-    precedes_hole: bool,
+    selected: internal::Page,
+    is_current: bool,
     _reservation: Counted,
 }
 
 impl fmt::Display for Page {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let page = &self.selected;
         let mut buffer = String::new();
-        for message in &self.messages {
-            write_line(message, &mut buffer, out)?;
+        for (index, message) in page.messages.iter().enumerate() {
+            write_fields(message, &mut buffer, out)?;
+            if let Some(related) = page.related.get(index) {
+                write_related(related, &mut buffer, out)?;
+            }
+            out.write_str("}\n")?;
         }
-        let gap = if self.precedes_hole {
-            r#","gap":true"#
-        } else {
-            ""
-        };
-        match self.next {
-            Some(next) => writeln!(out, r#"{{"next":"{}"{gap}}}"#, query::cursor(next)),
-            None => writeln!(out, r#"{{"next":null{gap}}}"#),
+
+        match page.next {
+            Some(next) => write!(out, r#"{{"next":"{}""#, query::cursor(next))?,
+            None => out.write_str(r#"{"next":null"#)?,
         }
+        let flags = [("gap", page.precedes_hole), ("current", self.is_current)];
+        for (name, _) in flags.into_iter().filter(|(_, is_set)| *is_set) {
+            write!(out, r#","{name}":true"#)?;
+        }
+        out.write_str("}\n")
     }
+}
+
+fn write_related(related: &Related, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
+    let fields = [
+        (r#","original":"#, related.original.as_slice(), "}"),
+        (r#","edits":["#, &related.edits, "}]"),
+        (r#","retraction":"#, related.retraction.as_slice(), "}"),
+        (r#","reactions":["#, &related.reactions, "}]"),
+    ];
+    for (start, messages, end) in fields.into_iter().filter(|field| !field.1.is_empty()) {
+        for (index, message) in messages.iter().enumerate() {
+            out.write_str(if index == 0 { start } else { "}," })?;
+            write_fields(message, buffer, out)?;
+        }
+        out.write_str(end)?;
+    }
+    Ok(())
 }
 
 /// The bytes of a payload that are encoded at once.
 const PART: usize = 3 << 10;
 
-fn write_line(message: &Archived, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
+/// Writes the object of a message without its closing brace.
+fn write_fields(message: &Archived, buffer: &mut String, out: &mut impl Write) -> fmt::Result {
     let frame = &message.record.frame;
     let mut flush = |buffer: &mut String| out.write_str(buffer.drain(..).as_str());
     let mut line = Line::of_record(Layout::Http, &message.record);
@@ -167,7 +196,12 @@ fn write_line(message: &Archived, buffer: &mut String, out: &mut impl Write) -> 
     }
     write_payload(frame.kind, rest, true, buffer);
     line.end(buffer);
-    flush(buffer)
+    buffer.truncate(buffer.len() - "}\n".len());
+    flush(buffer)?;
+    let version = message.reference.filter(|claim| claim.is_version());
+    version.map_or(Ok(()), |version| {
+        write!(out, r#","corrects":"{}""#, version.target)
+    })
 }
 
 #[cfg(test)]
@@ -187,13 +221,13 @@ mod tests {
             frame: Frame::text(text.clone()),
         };
         let mut line = String::new();
-        write_line(
+        write_fields(
             &mles_sansio::Record::from(entry).into(),
             &mut String::new(),
             &mut line,
         )
         .unwrap();
-        let parsed: serde_json::Value = serde_json::from_str(&line).unwrap();
+        let parsed: serde_json::Value = serde_json::from_str(&(line + "}")).unwrap();
         assert_eq!(parsed["payload"], text);
     }
 }

@@ -21,6 +21,8 @@ pub(super) struct PageQuery {
     pub(super) last: usize,
     pub(super) stubs: Option<u64>,
     pub(super) search: Option<Search>,
+    /// Whether the request has the parameter `current` (V11.4).
+    pub(super) is_current: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +58,7 @@ impl PageQuery {
                 .ok_or_else(|| Response::text(400, BAD_LAST))?
                 .min(LAST_MAX),
             stubs: stubs(head)?,
+            is_current: parameter(head, "current").is_some(),
             search: search.transpose().map_err(|why| Response::text(400, why))?,
         }))
     }

@@ -2,19 +2,25 @@
 //!
 //! The messages themselves are the only state, so an update also works after a restart, and on a peer.
 
+use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use mles_sansio::access::Rights;
 use mles_sansio::alert::Fields;
-use mles_sansio::history::Position;
+use mles_sansio::history::{Archived, Position};
 use mles_sansio::internal::sequence::{Search, Version};
+use mles_sansio::internal::{Role, Wanted};
 use mles_sansio::publish::Caller;
 
 use crate::history::base::unavailable::Unavailable;
 use crate::history::handle::History;
+use crate::history::readers::FileReader;
 
-/// Limit on the newest messages that a search examines.
-const MESSAGES_MAX: usize = 2000;
+/// A late message lies before the position in its cursor. This is the limit on the messages in between.
+const OVERTAKEN_MAX: usize = 2000;
+
+/// The archive's index is faster than a search through more of the window's messages.
+const WINDOW_MAX: usize = 2000;
 
 /// Links a version to the caller's earlier alert. Returns `None` if the caller cannot publish.
 pub(super) fn link(
@@ -24,36 +30,30 @@ pub(super) fn link(
     fields: &Fields,
 ) -> Option<Version> {
     let channel = caller.channel.clone();
+    let archive = history.archive(&channel).map(|(_, archive)| archive);
+    let most = archive.map_or(usize::MAX, |_| WINDOW_MAX);
     let (sender, window) = history.ask(move |thread| {
         let (node, now) = (thread.node(), thread.now());
         let sender = node.identify(now, &caller, Rights::Write).ok()?;
-        let older = node
-            .history(&caller.channel)
-            .count()
-            .saturating_sub(MESSAGES_MAX);
-        let newest = node.history(&caller.channel).skip(older);
-        Some((sender, Vec::from_iter(newest.cloned())))
+        let own = || {
+            node.history(&caller.channel)
+                .filter(|record| record.uid == sender.uid)
+        };
+        let newest = Vec::from_iter(own().skip(own().count().saturating_sub(most)).cloned());
+        Some((sender, newest))
     })??;
+
     let mut search = Search::new(version, sender.uid, sender.who.as_deref(), fields);
-    if window
-        .iter()
-        .rev()
-        .try_for_each(|record| search.visit(&channel, record))
-        .is_continue()
-        && let Some((_, archive)) = history.archive(&channel)
-    {
+    let mut window = window.iter().rev();
+    let found = window.try_for_each(|record| search.visit(&channel, record));
+    if let Some(archive) = archive.filter(|_| found.is_continue()) {
         history.flush(&channel);
-        let mut examined = 0;
-        let scanned = archive.scan_back(&channel, Position::END, 0, &mut |message| {
-            examined += 1;
-            if examined > MESSAGES_MAX {
-                return ControlFlow::Break(());
-            }
-            search.visit(&channel, &message.record)
-        });
         // Without the archive, the update arrives as a new alert.
-        _ = scanned.inspect_err(Unavailable::log);
+        let archived = archived(archive, &channel, &search).inspect_err(Unavailable::log);
+        let mut archived = archived.iter().flatten();
+        _ = archived.try_for_each(|message| search.visit(&channel, &message.record));
     }
+
     let version = search.finish();
     // Clients hide the corrections of a deleted message.
     if let Some(first) = version.first
@@ -62,4 +62,59 @@ pub(super) fn link(
         return Some(Version::new(&version.id, version.state));
     }
     Some(version)
+}
+
+/// The latest version of the alert, and its retractions, newest first.
+fn archived(
+    archive: &dyn FileReader,
+    channel: &str,
+    search: &Search,
+) -> Result<Vec<Archived>, Unavailable> {
+    let mut keys = vec![search.key()];
+    let mut found = Vec::new();
+    if let Some(position) = search.cursor_position() {
+        let mut examined = 0;
+        archive.scan_back(
+            channel,
+            Position::before_time(position + 1),
+            0,
+            &mut |message| {
+                examined += 1;
+                match search.implicit_key(channel, &message.record) {
+                    Some(key) => keys.push(key),
+                    None if examined < OVERTAKEN_MAX => return ControlFlow::Continue(()),
+                    None => return ControlFlow::Break(()),
+                }
+                found.push(message);
+                ControlFlow::Break(())
+            },
+        )?;
+    }
+    for key in keys {
+        archive.scan_related(channel, Wanted::Sequence(key), &mut |message| {
+            found.push(message);
+            ControlFlow::Break(())
+        })?;
+    }
+
+    let first_id = |version: &Archived| {
+        version
+            .reference
+            .map_or(version.record.id(), |update| update.target)
+    };
+    let first_ids = found.iter().map(first_id).collect();
+    archive.scan_related(channel, Wanted::References(&first_ids), &mut |message| {
+        if message
+            .reference
+            .is_none_or(|claim| claim.role != Role::Retraction)
+        {
+            return ControlFlow::Break(());
+        }
+        found.push(message);
+        ControlFlow::Continue(())
+    })?;
+
+    archive.load(channel, &mut Vec::from_iter(&mut found))?;
+    found.sort_by_key(|message| Reverse(Position::of(&message.record)));
+    Ok(found)
 }

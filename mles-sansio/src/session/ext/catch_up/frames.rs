@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use super::CatchUp;
+use crate::access::Sight;
 use crate::api::Frame;
 use crate::channel::{Channel, Form};
 use crate::context::Context;
@@ -26,6 +27,7 @@ impl CatchUp {
                 && lacks(record.id())
                 && !channel.history.is_repeat(record)
         });
+        let originals = channel.originals();
         let mut passes_loss = false;
         let older = Vec::from_iter(older.cloned().map(|record| {
             let losses = || {
@@ -38,6 +40,7 @@ impl CatchUp {
             passes_loss |= losses().any(|mark| lacks(mark.id()));
             Archived {
                 follows_hole: first.follows_hole || losses().next().is_some(),
+                original: originals.of(&record),
                 ..record.into()
             }
         }));
@@ -67,9 +70,11 @@ impl CatchUp {
     ) {
         let (record, plan) = (&it.record, &mut self.plan);
         let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
+        let sight = plan.key_floor.sight(it.original); // V11.3
         let form = match (plan.form(record, session, cx.node_id), it.stub) {
             _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
             (Form::Entry | Form::Stub(_), _) if it.is_repeat => Form::Omitted,       // V7.6
+            (Form::Entry | Form::Stub(_), _) if sight == Sight::Hidden => Form::Omitted,
             (Form::Entry, Some(stub)) => Form::Stub(stub),
             (form, _) => form,
         };
@@ -77,17 +82,22 @@ impl CatchUp {
         if matches!(form, Form::Receipt(_)) {
             self.last_receipt = Some(record.id());
         }
-        let is_unavailable = matches!(form, Form::Stub(_)) && plan.stubs().is_none();
+        let is_unavailable = match form {
+            Form::Entry => sight == Sight::Unknown,
+            Form::Stub(_) => sight == Sight::Unknown || plan.stubs().is_none(),
+            Form::Receipt(_) | Form::Omitted => false,
+        };
         // Over HTTP, each line after a hole is marked. Other clients are told once.
         if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {
             self.report_gap(session, frames);
         }
         frames.extend(match form {
+            _ if is_unavailable => None,
             Form::Entry if session.numbering.is_none() => Some(record.frame.clone()),
             Form::Entry => Some(envelope::entry(record)),
             Form::Receipt(number) => Some(envelope::receipt(record, number)),
-            Form::Stub(stub) if !is_unavailable => Some(replay::stub(record, stub)),
-            Form::Stub(_) | Form::Omitted => None,
+            Form::Stub(stub) => Some(replay::stub(record, stub)),
+            Form::Omitted => None,
         });
     }
 

@@ -6,6 +6,7 @@ use mles_sansio::history::HoleKind;
 use rusqlite::types::ValueRef::{Integer, Null, Text};
 use rusqlite::{Statement, params};
 
+use super::references;
 use super::write::{ROW_COST, Tables};
 use crate::history::base::changes::Stored;
 use crate::history::file::checksum;
@@ -57,6 +58,9 @@ impl Tables<'_> {
             ));
         }
         let added = insert.raw_execute()?;
+        for (stored, (channel, _)) in messages.iter().zip(&sizes) {
+            self.note_reference(*channel, stored)?;
+        }
         if added < ROWS {
             // The archive had some of the messages. New rows have the highest ids.
             let select = "SELECT channel, octet_length(uid) + octet_length(payload) FROM archived ORDER BY id DESC LIMIT ?";
@@ -101,6 +105,7 @@ impl Tables<'_> {
         if insert.raw_execute()? == 0 {
             return Ok(());
         }
+        self.note_reference(channel, stored)?;
         self.suspects.note(self.connection, channel, record)?;
         let is_stub = apart.is_some_and(|apart| !apart.has_file);
         if let Some(sent) = record.sent {
@@ -111,6 +116,13 @@ impl Tables<'_> {
         if is_stub {
             self.stubs.push(FileId(channel, id));
             self.raise_hole(channel, HoleKind::PayloadExpired, id, record.ts as i64)?;
+        }
+        Ok(())
+    }
+
+    fn note_reference(&mut self, channel: i64, stored: &Stored) -> Result<(), Trouble> {
+        if let Some(late_edit) = references::add(self.connection, channel, stored)? {
+            self.omissions.refused.push(late_edit); // V11.2
         }
         Ok(())
     }

@@ -19,6 +19,9 @@ pub(super) const PAYLOAD_LOST_AT: &str = "payload_lost_at";
 /// Present if the table `repeat` covers the whole archive.
 pub(super) const HAS_REPEATS: &str = "has_repeats";
 
+/// Present if all archived rows have their references.
+pub(crate) const HAS_REFERENCES: &str = "has_references";
+
 /// The result of the last salvage.
 pub(super) const SALVAGE_LOST: &str = "salvage_lost";
 pub(super) const SALVAGE_UNSURE: &str = "salvage_unsure";
@@ -38,7 +41,10 @@ pub(super) fn noted(connection: &Connection, name: &str) -> Result<Option<u64>, 
 }
 
 pub(crate) fn note_salvage(connection: &Connection, result: Salvaged) -> Result<(), Trouble> {
-    connection.execute("DELETE FROM guard WHERE name = ?", [HAS_REPEATS])?;
+    connection.execute(
+        "DELETE FROM guard WHERE name IN (?, ?)",
+        [HAS_REPEATS, HAS_REFERENCES],
+    )?;
     note(connection, SALVAGE_LOST, result.lost)?;
     note(connection, SALVAGE_UNSURE, result.may_lack_more.into())
 }

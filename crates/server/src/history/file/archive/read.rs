@@ -8,13 +8,16 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use bytes::{Bytes, BytesMut};
-use mles_sansio::history::{Archived, Hole, HoleKind, Position, Rows, Scan, Stub, Tombstone};
-use mles_sansio::internal::{Visitor, parse_stored_sent};
+use mles_sansio::history::{
+    Archived, Hole, HoleKind, IdRange, Position, Rows, Scan, Stub, Tombstone,
+};
+use mles_sansio::internal::{Visitor, Wanted, parse_stored_sent};
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record};
 use rusqlite::types::ValueRef::{self, Integer};
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Row};
 
 use super::notes::{FULL_BYTES, noted};
+use super::references;
 use crate::history::file::checksum;
 use crate::history::file::findings::Findings;
 use crate::history::file::payload_file::{Flaw, PayloadFile};
@@ -29,7 +32,7 @@ pub(crate) struct Channel<'a> {
     connection: &'a Connection,
     folder: &'a Path,
     name: &'a str,
-    id: i64,
+    pub(super) id: i64,
     block: RefCell<BytesMut>,
     origins: RefCell<BTreeMap<u64, NodeId>>,
     /// The uid of the last row, which the next one often shares.
@@ -38,7 +41,7 @@ pub(crate) struct Channel<'a> {
     findings: Option<&'a Findings>,
 }
 
-const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp, date";
+const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp, date, role, target_server, target_seq";
 
 /// The id of a channel that has no rows.
 const MISSING: i64 = -1;
@@ -112,6 +115,7 @@ impl<'a> Channel<'a> {
         });
         message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
+            message.reference = references::parse(row, 11);
             let has_file: Option<bool> = row.get(8)?;
             message.stub = Some(match has_file {
                 Some(false) => Stub::lost(size as u64),
@@ -153,6 +157,33 @@ impl<'a> Channel<'a> {
             findings.note_payload(payload, Err(*flaw));
         }
         Ok(read.ok().map(|(file, _)| file))
+    }
+
+    /// Visits the messages that refer to a range, newest first. A break skips the older ones with the same target
+    /// and role.
+    pub(super) fn scan_references(
+        &self,
+        range: IdRange,
+        visit: Visitor<'_>,
+    ) -> Result<(), Trouble> {
+        let mut select = self.connection.prepare_cached(&format!(
+            "SELECT {COLUMNS} FROM archived WHERE channel = ? AND target_server = ? AND role NOT NULL \
+             AND target_seq >= ? AND (target_seq, role) < (?, ?) ORDER BY target_seq DESC, role DESC, ts DESC"
+        ))?;
+        let [server, low, high] = [range.server, range.low, range.high].map(u64::cast_signed);
+        let mut end = (high, i64::MAX);
+        'groups: loop {
+            let mut rows = select.query([self.id, server, low, end.0, end.1])?;
+            while let Some(row) = rows.next()? {
+                // The checksum covers the payload, but not the columns of the index.
+                let message = self.message(row, Bytes::copy_from_slice)?;
+                if message.reference == references::parse(row, 11) && visit(message).is_break() {
+                    end = (row.get("target_seq")?, row.get("role")?);
+                    continue 'groups;
+                }
+            }
+            return Ok(());
+        }
     }
 
     /// A statement that reads these columns in the order of a scan. `rest` ends it.
@@ -211,6 +242,24 @@ impl Rows for Channel<'_> {
         ))?;
         let [channel, server, seq] = key(self.id, scan.from.id);
         let mut rows = select.query([channel, scan.from.ts as i64, server, seq, floor as i64])?;
+        while let Some(row) = rows.next()?
+            && visit(self.message(row, Bytes::copy_from_slice)?).is_continue()
+        {}
+        Ok(())
+    }
+
+    fn scan_wanted(&self, wanted: Wanted<'_>, visit: Visitor<'_>) -> Result<(), Trouble> {
+        let key = match wanted {
+            Wanted::Sequence(key) => key.cast_signed(),
+            Wanted::References(targets) => {
+                let mut targets = targets.iter();
+                return targets.try_for_each(|id| self.scan_references((*id).into(), visit));
+            }
+        };
+        let mut select = self.connection.prepare_cached(&format!(
+            "SELECT {COLUMNS} FROM archived WHERE channel = ? AND sequence = ? ORDER BY ts DESC"
+        ))?;
+        let mut rows = select.query([self.id, key])?;
         while let Some(row) = rows.next()?
             && visit(self.message(row, Bytes::copy_from_slice)?).is_continue()
         {}

@@ -44,7 +44,7 @@ pub(crate) struct Tables<'a> {
 /// What the archive has left out since the node was last told.
 #[derive(Debug, Default)]
 pub(crate) struct Omissions {
-    /// Deletions that the node does not know: tombstones that have refused a message, and those of copies.
+    /// Deletions that the node does not know: tombstones that have refused a message, and those of copies and edits.
     pub(crate) refused: Vec<Deletion>,
     /// Whether a payload or a message was left out for lack of space.
     pub(crate) lacks_room: bool,

@@ -219,12 +219,9 @@ fn the_ranges_of_old_messages_leave_out_a_newer_one_among_them() {
         ..Filter::default()
     };
     let mut selection = Selection::default();
-    select(
-        &database.connection,
-        folder.path(),
-        &filter,
-        &mut |message| selection.add(&filter, &message),
-    )
+    select(&database.connection, &filter, &mut |message| {
+        selection.add(&filter, &message)
+    })
     .unwrap();
     let deletions = selection.into_deletions(&filter);
     let ranges = deletions

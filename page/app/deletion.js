@@ -41,11 +41,11 @@ export function deleteMessage(message, channel) {
   const isRetracted = canRetract(message, channel);
   if (isRetracted) channel.send(writeText(client.name, writeReference({ kind: 'takeBack', id })));
 
-  // An edit can name anybody's message as its original. The server checks the sender, except for a moderator.
+  // An edit can name anybody's message as its original, so a moderator leaves that to the server (V11.2).
   const lacksOriginal =
     message.isStandIn && message.state !== 'deleted' && message.versions[0]?.id !== id;
-  const leavesOriginal = lacksOriginal && (client.moderate || channel.private !== null);
-  const original = lacksOriginal && !leavesOriginal ? [id] : [];
+  const leavesOriginal = lacksOriginal && channel.private !== null;
+  const original = lacksOriginal && !leavesOriginal && !client.moderate ? [id] : [];
   const targets = [...original, ...model.conversation.messages.resolveAlone(message.entry).targets];
   model.deleter.add({ id, sender: message.sender, targets, isRetracted, leavesOriginal });
   save();

@@ -201,7 +201,7 @@ export default {
   historyFull: 'Ältere Nachrichten werden nicht aufbewahrt.',
   historyHeavy: 'Ältere Fotos fehlen vielleicht: Dieser Kanal ist fast voll.',
   keptFor: 'Aufbewahrung der Nachrichten auf dem Server: {0}.',
-  keptForever: 'Hier beginnt der Kanal.',
+  keptForever: 'Es gibt keine früheren Nachrichten zum Anzeigen.',
   keptLatest: 'Der Server bewahrt nur die neueste Nachricht auf.',
   loadingNewer: 'Spätere Nachrichten werden geladen…',
   loadFailed: 'Weitere Nachrichten konnten nicht geladen werden.',

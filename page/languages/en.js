@@ -196,7 +196,7 @@ export default {
   historyFull: 'Older messages are not kept.',
   historyHeavy: 'Older photos may be missing: this channel is nearly full.',
   keptFor: 'The server keeps messages for {0}.',
-  keptForever: 'This is the start of the channel.',
+  keptForever: 'There are no earlier messages to show.',
   keptLatest: 'The server keeps only the latest message.',
   loadingNewer: 'Loading later messages…',
   loadFailed: 'More messages could not be loaded.',

@@ -198,7 +198,7 @@ export default {
   historyFull: 'Los mensajes más antiguos no se conservan.',
   historyHeavy: 'Puede que falten fotos más antiguas: este canal está casi lleno.',
   keptFor: 'El servidor conserva los mensajes durante {0}.',
-  keptForever: 'Este es el principio del canal.',
+  keptForever: 'No hay mensajes anteriores que mostrar.',
   keptLatest: 'El servidor solo conserva el último mensaje.',
   loadingNewer: 'Cargando mensajes posteriores…',
   loadFailed: 'No se han podido cargar más mensajes.',

@@ -205,7 +205,7 @@ export default {
   historyFull: 'Les messages plus anciens ne sont pas conservés.',
   historyHeavy: 'Il manque peut-être des photos plus anciennes\u00a0: ce canal est presque plein.',
   keptFor: 'Le serveur conserve les messages pendant {0}.',
-  keptForever: 'C’est le début du canal.',
+  keptForever: 'Il n’y a pas de messages plus anciens à afficher.',
   keptLatest: 'Le serveur ne conserve que le dernier message.',
   loadingNewer: 'Chargement des messages suivants…',
   loadFailed: 'Impossible de charger d’autres messages.',

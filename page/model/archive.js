@@ -92,6 +92,10 @@ export function decodeBase64(base64) {
 }
 
 export class Archive {
+  /** @type {boolean | undefined} Whether pages contain the edits of their messages (V11.4). */
+  isCurrent = undefined;
+
+  #relate;
   #url;
   #key;
   #keys;
@@ -105,8 +109,12 @@ export class Archive {
    * @param {string} options.key
    * @param {GetKeys} [options.keys] For a private channel.
    * @param {typeof fetch} [options.fetch]
+   * @param {(entries: Entry[], originals: Entry[]) => void} [options.relate] Gets the edits,
+   *   retractions and reactions in and for each page, and the originals of its edits.
    */
-  constructor({ url, key, keys, fetch: send = (...request) => fetch(...request) }) {
+  constructor({ url, key, keys, fetch: send = (...request) => fetch(...request), relate }) {
+    this.#relate = relate;
+    if (keys !== undefined) this.isCurrent = false;
     this.#url = url;
     this.#key = key;
     this.#keys = keys;
@@ -210,6 +218,24 @@ export class Archive {
   }
 
   /**
+   * Returns a large page for the search for edits. It may be empty.
+   *
+   * @param {string} position
+   */
+  scan(position) {
+    return this.#page({ before: position, last: String(TEXT_PAGE_SIZE) });
+  }
+
+  /**
+   * Returns the page that ends with an entry.
+   *
+   * @param {Entry} entry
+   */
+  upTo(entry) {
+    return this.#page({ before: cursorAt(entry.ts + 1) });
+  }
+
+  /**
    * Returns a large page for a chart, which needs many messages and few details.
    *
    * @param {string} position
@@ -281,10 +307,21 @@ export class Archive {
    * @returns {Promise<Page>}
    */
   async #page(query) {
-    const { lines, next, endsWithGap } = await this.#lines(query);
+    /** @type {Record<string, string>} */
+    const current = this.isCurrent === false ? {} : { current: '' };
+    const { lines, next, endsWithGap, isCurrent } = await this.#lines({ ...query, ...current });
+    this.isCurrent = isCurrent;
+    const entriesOf = async (/** @type {any[]} */ some) =>
+      (await Promise.all(some.map((line) => this.#entryOf(line)))).flatMap((entry) => entry ?? []);
     try {
-      const entries = await Promise.all(lines.map((line) => this.#entryOf(line)));
-      return { entries: entries.flatMap((entry) => entry ?? []), next, endsWithGap };
+      const entries = await entriesOf(lines);
+      if (this.#keys === undefined) {
+        const changes = lines.flatMap((line) => [line.edits, line.retraction, line.reactions]);
+        const related = await entriesOf(changes.flat().filter(Boolean));
+        const originals = await entriesOf(lines.flatMap(({ original }) => original ?? []));
+        this.#relate?.([...entries, ...related], originals);
+      }
+      return { entries, next, endsWithGap };
     } catch {
       throw new ArchiveError(0);
     }
@@ -292,7 +329,7 @@ export class Archive {
 
   /**
    * @param {Record<string, string>} query
-   * @returns {Promise<{ lines: any[], next: string | null, endsWithGap: boolean }>}
+   * @returns {Promise<{ lines: any[], next: string | null, endsWithGap: boolean, isCurrent: boolean }>}
    */
   async #lines(query) {
     const stubs = this.canSearch ? INLINE_BYTES_MAX : PRIVATE_INLINE_BYTES_MAX;
@@ -304,9 +341,9 @@ export class Archive {
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line));
-      const { next, gap } = lines.pop();
+      const { next, gap, current } = lines.pop();
       if (next !== null && typeof next !== 'string') throw new TypeError('The page is cut off.');
-      return { lines, next, endsWithGap: gap === true };
+      return { lines, next, endsWithGap: gap === true, isCurrent: current === true };
     } catch {
       throw new ArchiveError(0);
     }
@@ -316,7 +353,8 @@ export class Archive {
    * @param {any} line A line of a page (Q5.1).
    * @returns {Promise<Entry | null>} Null if the message cannot be decrypted.
    */
-  async #entryOf({ id, time, position, uid, kind, payload, base64, size, expired, gap, sent }) {
+  async #entryOf(line) {
+    const { id, time, position, uid, kind, payload, base64, size, expired, gap, sent } = line;
     const further = { ...(position && { position }), ...(typeof sent === 'string' && { sent }) };
     const envelope = { id, ts: parseTime(time), ...further };
     if (typeof id !== 'string' || typeof uid !== 'string' || Number.isNaN(envelope.ts)) {
@@ -335,6 +373,8 @@ export class Archive {
         kind,
         expired,
       });
+      if (data === null && line.corrects)
+        [entry.role, entry.target] = ['correction', line.corrects];
     } else if (data === null) {
       if (expired || kind === 'text') return null;
       entry = await this.placeholder({ envelope, uid, size });

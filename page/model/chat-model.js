@@ -178,8 +178,9 @@ export class ChatModel {
     const { conversation, history, outbox } = this;
     const { keys, fetch, post, isFull } = this.#options;
     const url = messagesUrl(client.url, channel);
+    const relate = conversation.relate.bind(conversation);
     const openArchive = () =>
-      url === null ? null : new Archive({ url, key: client.key, keys, fetch });
+      url === null ? null : new Archive({ url, key: client.key, keys, fetch, relate });
     this.#openArchive = openArchive;
     const address = () => {
       if (url === null || client.keep === undefined) return null;

@@ -4,7 +4,7 @@
 
 import { fileNameOf, forgetContent } from './content.js';
 import { Deletions } from './deletions.js';
-import { INLINE_BYTES_MAX, scrub, serverIdOf, splitId } from './entry.js';
+import { INLINE_BYTES_MAX, isAmendment, isReaction, scrub, serverIdOf, splitId } from './entry.js';
 import { Messages } from './messages.js';
 import { Reading, UNREAD_MAX } from './reading.js';
 import { Timeline } from './timeline.js';
@@ -252,6 +252,27 @@ export class Conversation {
   }
 
   /**
+   * Remembers entries that change other messages, and the originals of edits, without adding rows.
+   *
+   * @param {Entry[]} entries
+   * @param {Entry[]} [originals]
+   */
+  relate(entries, originals = []) {
+    const changes = entries.filter((entry) => isAmendment(entry) || isReaction(entry));
+    for (const entry of [...changes, ...originals]) this.#scrub(entry);
+    for (const original of originals) this.messages.noteOriginal(original);
+    for (const entry of changes) {
+      // A stub from the connection does not say what it edits.
+      const known = this.timeline.get(entry.id) ?? entry;
+      if (known.data === null) [known.role, known.target] = [entry.role, entry.target];
+      this.messages.note(known);
+      // Without them, the copy would show an outdated text.
+      if (isAmendment(known)) this.save([known]);
+    }
+    if (changes.length + originals.length > 0) this.changed();
+  }
+
+  /**
    * Takes a payload that was loaded for an entry.
    *
    * @param {Entry} entry
@@ -303,7 +324,11 @@ export class Conversation {
   delete(ranges) {
     const fresh = this.deletions.add(ranges);
     if (fresh.length === 0) return false;
-    const entries = [...this.timeline.entries, ...this.messages.amendments];
+    const entries = [
+      ...this.timeline.entries,
+      ...this.messages.amendments,
+      ...this.messages.originals.values(),
+    ];
     // The first pass finds the deleted private messages, to which other entries refer.
     const changed = [...entries, ...entries].filter((entry) => this.#scrub(entry));
     this.#changes()?.deleted.push(...fresh);

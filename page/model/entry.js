@@ -112,6 +112,9 @@ export const hasId = ({ id }) => !id.startsWith('local-');
 export const isAmendment = ({ role }) => role === 'correction' || role === 'takeBack';
 
 /** @param {Entry} entry */
+export const firstIdOf = (entry) => (isAmendment(entry) ? entry.target : entry.id);
+
+/** @param {Entry} entry */
 export const isReaction = ({ role }) => role === 'reaction';
 
 /** @param {Payload} data */
@@ -219,6 +222,7 @@ export function scrub(entry, deletions) {
   const reference = referenceOf(entry);
   if (reference === null) return false;
   const { kind, id, text } = reference;
+  if (kind === 'correction' && updateOf(readAlert(sendersTextOf(entry)))) return false;
   // The empty quotation stays, or the next call would take a line of the text for one.
   const rest = writeReference({ kind, id, text: kind === 'reply' ? text : '…' });
   const data = writeText(entry.uid ?? '', rest);

@@ -8,7 +8,15 @@ import { stripTerminalCodes } from '../text/formatting.js';
 import { bridgeOf } from '../text/names.js';
 import { t } from '../text/strings.js';
 import { contentOf } from './content.js';
-import { compareEntries, hasId, isAmendment, isReaction, reactionOf, targetOf } from './entry.js';
+import {
+  compareEntries,
+  firstIdOf,
+  hasId,
+  isAmendment,
+  isReaction,
+  reactionOf,
+  targetOf,
+} from './entry.js';
 import { Reactions } from './reactions.js';
 import { isClosing, withoutSequence } from './sequence.js';
 
@@ -26,9 +34,6 @@ const EDITS_MAX = 2000;
 
 export const isVoiceMessage = (/** @type {string} */ fileName) =>
   /^voice-message\.\w+$/.test(fileName);
-
-/** @param {Entry} entry */
-const firstIdOf = (entry) => (isAmendment(entry) ? entry.target : entry.id);
 
 /** A snapshot of one message. */
 export class Message {
@@ -161,6 +166,8 @@ export class Messages {
   ownerOf = (/** @type {string} */ uid) => uid;
   /** @type {(uid: string) => boolean} */
   hasBadge = () => false;
+  /** @type {Map<string, Entry>} The first versions of edits, even if they are not in the timeline. */
+  originals = new Map();
 
   #timeline;
   #deletions;
@@ -193,8 +200,10 @@ export class Messages {
     this.reactions.note(entry);
     if (!isAmendment(entry) || entry.target === undefined) return;
     const known = this.#amendments.get(entry.target) ?? [];
-    const inTimeline = known.some((it) => it.id === entry.id && this.#timeline.get(it.id) === it);
-    if (inTimeline) return;
+    const same = known.find(({ id }) => id === entry.id) ?? entry;
+    const isBetter =
+      (this.#timeline.get(entry.id) ?? (same.data === null ? entry : same)) === entry;
+    if (same !== entry && !isBetter) return;
     const others = known.filter(({ id }) => id !== entry.id);
     const oldest = others.findIndex(({ role, uid }) => role === 'correction' && uid === entry.uid);
     if (others.length >= EDITS_MAX && oldest !== -1) others.splice(oldest, 1);
@@ -202,6 +211,12 @@ export class Messages {
     if (this.#amendments.size <= AMENDED_MAX) return;
     const unneeded = [...this.#amendments.keys()].find((id) => !this.#timeline.get(id));
     if (unneeded !== undefined) this.#amendments.delete(unneeded);
+  }
+
+  /** @param {Entry} entry */
+  noteOriginal(entry) {
+    this.originals.set(entry.id, entry);
+    if (this.originals.size > AMENDED_MAX) this.originals.delete([...this.originals.keys()][0]);
   }
 
   /** @param {Entry} entry */
@@ -253,8 +268,9 @@ export class Messages {
     const firstId = firstIdOf(entry);
     const changes = this.#amendments.get(firstId ?? '');
     if (changes === undefined) return undefined;
-    const original = this.#timeline.get(firstId);
-    if (original !== undefined && !this.#isOnePerson(original.uid, entry.uid)) return undefined;
+    const inTimeline = this.#timeline.get(firstId);
+    const original = inTimeline?.isDeleted ? undefined : inTimeline;
+    if (inTimeline !== undefined && !this.#isOnePerson(inTimeline.uid, entry.uid)) return undefined;
     const isUpdate = (/** @type {Entry} */ change) =>
       change.role === 'correction' &&
       this.#timeline.get(change.id) !== undefined &&
@@ -333,7 +349,7 @@ export class Messages {
       return isValid ? null : this.#asPlainText(entry);
     }
     const first = this.#amendmentsBy(entry.uid, entry.target).find(({ isDeleted }) => !isDeleted);
-    if (first?.id !== entry.id) return null;
+    if (first?.id !== entry.id || entry.role === 'takeBack') return null;
     const index = this.#timeline.indexOf(entry);
     const mayFollow = this.#timeline.entries.some((it, at) => at <= index && it.isDetached);
     return mayFollow ? null : this.#amended(entry);
@@ -382,11 +398,15 @@ export class Messages {
     const edits = changes
       .filter(isEdit)
       .filter((edit) => entry.kind === 'text' || this.#updateOf(edit));
-    const original = message.isStandIn ? this.#timeline.get(entry.target) : entry;
+    const original = message.isStandIn
+      ? (this.#timeline.get(entry.target) ?? this.originals.get(entry.target ?? ''))
+      : entry;
     const hasOriginal =
       original && !original.isDeleted && this.#isOnePerson(original.uid, entry.uid);
     message.versions = hasOriginal ? [original, ...edits] : edits;
-    if (entry.isDeleted || (message.isStandIn && this.#deletions.has(entry.target))) {
+    // An update is complete without its original.
+    const lostOriginal = message.isStandIn && this.#deletions.has(entry.target);
+    if (entry.isDeleted || (lostOriginal && !this.#updateOf(entry))) {
       [message.state, message.text] = ['deleted', null];
     } else if (changes.some(({ role }) => role === 'takeBack')) {
       [message.state, message.text] = ['retracted', null];
@@ -415,6 +435,10 @@ export class Messages {
     message.alert = alert ? withoutSequence(alert) : null;
     message.isCleared = this.#clears(message.update);
     message.isResolved = this.#updateOf(message.update)?.state === 'resolved';
+    if (message.isResolved && message.alert !== null) {
+      const titles = versions.map((version) => contentOf(version, this.member.names).alert?.title);
+      message.alert.title = titles.findLast(Boolean) ?? null;
+    }
     if (message.isCleared && message.alert !== null) message.alert.priority = 'min';
   }
 

@@ -141,7 +141,7 @@ export class Search {
     const message = hasOriginal ? messages.resolve(entry) : messages.resolveAlone(entry);
     if (message?.state !== 'shown') return null;
     if (message.content.type === 'stub' && !entry.fileName && !entry.caption) {
-      // The server has found the words in a text that is too long for a page.
+      // The server has found the words in a text that is too long to load.
       const isFound = entry.kind === 'text' && this.#states.get(channel)?.found.has(entry.id);
       return isFound ? { channel, message, excerpt: [message.summary, '', ''] } : null;
     }
@@ -196,7 +196,10 @@ export class Search {
     if (isComplete) return void (state.next = null);
     if (archive === null) throw new Error('The client is not on the channel.');
     if (!archive.canSearch) {
-      if (!isOnDevice) this.#skipped.add(channel);
+      if (isOnDevice) return;
+      this.#skipped.add(channel);
+      const times = [...state.found.values()].map(({ ts }) => ts);
+      if (times.length > 0) await history.learnAmendments(times.reduce((a, b) => Math.min(a, b)));
       return;
     }
     let count = 0;
@@ -212,6 +215,10 @@ export class Search {
           history.describe(file).catch((error) => isGone(error) || Promise.reject(error)),
         ),
       );
+      // A result shows the words in the latest version, even if that is long.
+      const sources = found.map((entry) => conversation.messages.resolveAlone(entry).source);
+      const texts = sources.filter(({ kind }) => kind === 'text');
+      await Promise.all(texts.map((text) => history.loadPayload(text)));
       for (const entry of found) state.found.set(entry.id, entry);
       [state.next, count] = [next, count + entries.length];
     }

@@ -25,6 +25,7 @@ export async function settle() {
 const kindOf = (data) => (typeof data === 'string' ? 'text' : 'binary');
 const textOf = (data) =>
   typeof data === 'string' ? data : (readCaptioned(data)?.caption.text ?? '');
+const targetOf = (data, marker) => textOf(data).match(`\\(${marker} (\\S+)\\)$`)?.[1];
 const fieldOf = (data) =>
   typeof data === 'string' ? { payload: data } : { base64: Buffer.from(data).toString('base64') };
 const timeOf = (ts) =>
@@ -52,8 +53,9 @@ export class FakeServer {
   #lost = 0;
   #counts = new Map();
 
-  constructor({ limit = Infinity } = {}) {
-    this.limit = limit;
+  /** `isCurrent`: pages contain what belongs to their messages (V11.4). */
+  constructor({ limit = Infinity, isCurrent = true } = {}) {
+    Object.assign(this, { limit, isCurrent });
   }
 
   get texts() {
@@ -176,13 +178,28 @@ export class FakeServer {
       !query.has('search') || words.every((word) => textOf(data).toLowerCase().includes(word));
     const all = this.messages.filter((it) => it.ts < end && matches(it));
     const page = all.slice(-query.get('last'));
-    const lines = page.map(({ id, ts, uid, data, sent }) => ({
+    const current = (this.isCurrent && query.has('current')) || undefined;
+    const lineOf = ({ id, ts, uid, data, sent }) => ({
       ...{ id, uid, time: timeOf(ts), kind: kindOf(data), sent },
       ...(data.length > query.get('stubs') ? { size: data.length } : fieldOf(data)),
       gap: this.#lost > 0 && id === this.messages[0].id,
-    }));
+      corrects: current && targetOf(data, 'corrects'),
+    });
+    const changes = this.messages.filter(({ data }) => textOf(data).endsWith(')'));
+    const relatedTo = ({ id, uid, data }) => {
+      const first = targetOf(data, 'corrects') ?? id;
+      const marked = (marker) => changes.filter((it) => targetOf(it.data, marker) === first);
+      const own = (marker) => marked(marker).filter((it) => it.uid === uid);
+      return {
+        original: first !== id && find(first) ? lineOf(find(first)) : undefined,
+        edits: own('corrects').slice(-2).map(lineOf),
+        retraction: own('takes back').map(lineOf)[0],
+        reactions: marked('reacts to').map(lineOf),
+      };
+    };
+    const lines = page.map((it) => ({ ...lineOf(it), ...(current && relatedTo(it)) }));
     const next = page.length < all.length ? `${page[0].ts}-${page[0].id}` : null;
-    const last = { next, gap: before === 'now' ? this.endsWithGap : undefined };
+    const last = { next, current, gap: before === 'now' ? this.endsWithGap : undefined };
     return respond(200, [...lines, last].map((line) => JSON.stringify(line)).join('\n'));
   };
 }

@@ -110,6 +110,7 @@ black_box::suite! {
     reading_in_the_middle,
     scrolling_through_the_archive,
     searching_the_archive,
+    distant_versions,
     a_search_result_leaves_earlier_messages_unread,
     a_long_absence,
     a_long_absence_without_an_archive,

@@ -140,6 +140,35 @@ pub(super) fn searching_the_archive(binary: &Binary) {
     assert_clean(&tab, &[]);
 }
 
+/// V11.4: a long edit replaces its original in the results, and a resolution knows its distant alert.
+pub(super) fn distant_versions(binary: &Binary) {
+    let folder = TempDir::new();
+    let server = with_archive(binary, &folder);
+    let mut bob = server.join("bob", "example");
+    bob.send_all(["bob: oldhost", "bob: **Disk full** (tags sid~disk)"]);
+    send_numbers(&mut bob, 0..300);
+    let (text, alert) = (id_of(&server, "oldhost"), id_of(&server, "disk"));
+    let padding = "x ".repeat(10_000);
+    bob.send(format!("bob: newhost {padding}. (corrects {text})"));
+    send_numbers(&mut bob, 300..600);
+    let tab = Browser::start().open();
+    join(&tab, &server, "alice", "");
+
+    let tags = "(tags sid~disk,sid~:resolved)";
+    bob.send(format!("bob: Fine {tags} (corrects {alert})"));
+    tab.wait_for("document.querySelector('.alert-title')?.textContent === 'Disk full'");
+    let times = "document.querySelectorAll('.message:last-child time').length";
+    tab.expect(times, 2);
+
+    press(&tab, &["\u{e009}k\u{e000}", "host"]);
+    tab.wait_for("document.getElementById('found-count').textContent === 'Found: 1'");
+    let found = "document.querySelector('#found .preview').textContent.slice(0, 12)";
+    tab.expect(found, "bob: newhost");
+    press(&tab, &[DOWN, ENTER]);
+    tab.wait_for("document.querySelector('.found .text')?.textContent.startsWith('newhost')");
+    assert_clean(&tab, &[]);
+}
+
 /// The page scrolls to the first unread message, even if that is not in memory. `reading.test.js` tests the counts.
 pub(super) fn a_long_absence(binary: &Binary) {
     let folder = TempDir::new();

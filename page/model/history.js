@@ -4,10 +4,11 @@
 
 import { readCaptioned } from '../alerts.js';
 import { readFile } from '../chat.js';
+import { Amendments } from './amendments.js';
 import { isGone } from './archive.js';
-import { contentOf, forgetContent } from './content.js';
+import { forgetContent } from './content.js';
 import { PAYLOAD_BYTES_MAX } from './conversation.js';
-import { firstIdOf, noteCaption, serverIdOf, setPayload, splitId } from './entry.js';
+import { noteCaption, serverIdOf, setPayload, splitId } from './entry.js';
 import { UNREAD_MAX, covers } from './reading.js';
 
 /**
@@ -21,9 +22,6 @@ const COPY_PAGE_SIZE = 100;
 const SCREEN_ROWS = 50;
 /** A larger file is downloaded only on request. */
 export const AUTOMATIC_BYTES_MAX = 2 * 2 ** 20;
-/** A private stub up to this size may be a long edit. Most larger ones are photos. */
-const PRIVATE_TEXT_BYTES_MAX = 64 * 2 ** 10;
-const AMENDMENT_PAGES_MAX = 50;
 /** Pages that the search for one message of a private channel loads. */
 const REACH_PAGES_MAX = 20;
 const HOUR = 3_600_000_000; // in microseconds
@@ -45,16 +43,11 @@ export class History {
   #inspected = new WeakSet();
   /** @type {Promise<unknown>} */
   #queue = Promise.resolve();
-  /** @type {{ next: string | null, ts: number }} How far back the search for edits has got. */
-  #searched = { next: 'now', ts: Infinity };
-  /** @type {Set<string | undefined>} The IDs for which `complete()` has asked the server. */
-  #completed = new Set();
-  /** The user has jumped into the copy, past messages that the device may lack. */
-  #hasJumped = false;
 
   /** @param {import('./conversation.js').Conversation} conversation */
   constructor(conversation) {
     this.#conversation = conversation;
+    this.amendments = new Amendments(conversation, this);
   }
 
   get #timeline() {
@@ -74,8 +67,7 @@ export class History {
   /** The connection has skipped messages, which may contain edits. */
   noteHole() {
     this.#holes += 1;
-    this.#searched = { next: 'now', ts: Infinity };
-    this.#completed.clear();
+    this.amendments.forget();
   }
 
   /**
@@ -122,31 +114,8 @@ export class History {
         await this.#older(first);
         if (first.isDetached) break;
       }
-      this.complete(timeline.entries);
+      this.amendments.complete(timeline.entries);
     });
-  }
-
-  /**
-   * Finds out which long texts are edits, and looks for the originals of updated alerts.
-   *
-   * @param {Entry[]} entries
-   */
-  async complete(entries) {
-    const { archive } = this;
-    if (archive === null) return;
-    try {
-      for (const entry of entries.toReversed()) {
-        const isOpen = this.#mayBeEdit(entry) || this.#lacksOriginal(entry);
-        if (!isOpen || this.#completed.has(firstIdOf(entry))) continue;
-        if (archive.isCurrent !== false) this.#noteComplete((await archive.upTo(entry)).entries);
-        this.#noteComplete([entry]);
-        if (archive.isCurrent === false) await this.#findOriginal(entry);
-      }
-      await this.#loadEdits(entries);
-    } catch {
-      // The next connection tries again.
-      this.#completed.clear();
-    }
   }
 
   /**
@@ -179,28 +148,15 @@ export class History {
       if (previous !== undefined && serverIdOf(previous) === mark.id) {
         const { entries } = this.#timeline;
         const read = entries.slice(0, reading.firstUnreadIndex).slice(-COPY_PAGE_SIZE);
-        await this.#refresh(read).catch(() => {});
+        await this.amendments.refresh(read).catch(() => {});
         await this.#newer(previous);
       } else {
         const page = await this.#server().after({ ts: mark.order, id: mark.id }, until, HOUR);
-        await this.learnAmendments(mark.order);
+        await this.amendments.learn(mark.order);
         this.#take(page, page.reachesEnd ? until : undefined);
       }
       await this.#fillScreenFrom(this.#timeline.entries[reading.firstUnreadIndex]);
     });
-  }
-
-  /**
-   * Finds the edits, retractions and reactions from a time on, which older messages need.
-   *
-   * @param {number} ts
-   */
-  async learnAmendments(ts) {
-    const { messages } = this.#conversation;
-    for (const entry of (await this.#conversation.fromCopy((copy) => copy.referring())) ?? []) {
-      messages.note(entry);
-    }
-    await this.#searchAmendments(ts);
   }
 
   /**
@@ -341,7 +297,7 @@ export class History {
     if (!isNeeded()) return;
     if (stored.length > 0) {
       conversation.mergeStored([...stored, entry], stored.length < COPY_PAGE_SIZE);
-      return this.#refreshIfApart(stored);
+      return this.amendments.refreshIfApart(stored);
     }
     if (entry.start !== undefined && !entry.hole) {
       entry.isDetached = false;
@@ -368,7 +324,7 @@ export class History {
     const stored = await this.#conversation.fromCopy((it) => it.newer(entry.id, COPY_PAGE_SIZE));
     if (stored?.length) {
       this.#conversation.merge([entry, ...stored], { isStored: true });
-      return this.#refreshIfApart(stored);
+      return this.amendments.refreshIfApart(stored);
     }
     const earlier = timeline.entries[Math.max(timeline.runStart(index), index - 50)];
     const span =
@@ -413,10 +369,10 @@ export class History {
     const stored = await conversation.fromCopy((copy) => copy.get(id));
     const entry = stored ?? found;
     if (entry !== undefined) {
-      await this.learnAmendments(entry.ts).catch((error) => {
+      await this.amendments.learn(entry.ts).catch((error) => {
         if (stored === undefined) throw error;
       });
-      if (stored !== undefined) await this.#refresh([stored]).catch(() => {});
+      if (stored !== undefined) await this.amendments.refresh([stored]).catch(() => {});
       return conversation.merge([entry], { isStored: stored !== undefined });
     }
     if (splitId(id).server === '') {
@@ -435,7 +391,7 @@ export class History {
       });
     if (page === undefined) return;
     const previous = page.entries.at(-1);
-    await this.learnAmendments(previous?.ts ?? 0);
+    await this.amendments.learn(previous?.ts ?? 0);
     if (previous !== undefined) {
       this.#take(page);
       return this.#newer(timeline.get(previous.id) ?? previous);
@@ -460,8 +416,8 @@ export class History {
     );
     const page = successor === undefined ? originals : [...originals, successor];
     conversation.merge(page);
-    if (this.archive?.isCurrent) this.#noteComplete(entries);
-    this.complete(page);
+    if (this.archive?.isCurrent) this.amendments.noteComplete(entries);
+    this.amendments.complete(page);
     const first = timeline.get(page[0]?.id);
     if (next !== null || first === undefined || !first.isDetached) return;
     const run = timeline.entries.slice(timeline.indexOf(first));
@@ -469,95 +425,5 @@ export class History {
     first.hole = false;
     first.isDetached = conversation.copy !== null; // the copy may have older entries
     conversation.save([first]);
-  }
-
-  /**
-   * Entries from the copy may have been edited in a later part that the device lacks.
-   *
-   * @param {Entry[]} stored
-   */
-  async #refresh(stored) {
-    this.#hasJumped = true;
-    const last = stored.at(-1);
-    if (last === undefined || this.archive === null) return;
-    if (this.archive.isCurrent !== false) await this.archive.upTo(last);
-    await this.#searchAmendments(stored[0].ts);
-  }
-
-  /**
-   * Refreshes entries in the background, unless they are part of the newest run.
-   *
-   * @param {Entry[]} stored
-   */
-  #refreshIfApart(stored) {
-    const timeline = this.#timeline;
-    const index = timeline.indexOf(timeline.get(stored.at(-1)?.id));
-    const isApart = this.#hasJumped && index < timeline.runStart(timeline.entries.length - 1);
-    if (isApart) this.#refresh(stored).catch(() => {});
-  }
-
-  /**
-   * Reads back to a time, on a private channel and on a server without current pages.
-   *
-   * @param {number} ts
-   */
-  async #searchAmendments(ts) {
-    const { archive } = this;
-    if (archive?.isCurrent !== false) return;
-    const state = this.#searched;
-    for (let count = 0; state.next !== null && state.ts >= ts; count += 1) {
-      if (count === AMENDMENT_PAGES_MAX) break;
-      const { entries, next } = await archive.scan(state.next);
-      await this.#loadEdits(entries);
-      this.#conversation.relate(entries);
-      Object.assign(state, { next, ts: entries[0]?.ts ?? state.ts });
-    }
-  }
-
-  /** @param {Entry} entry */
-  #mayBeEdit({ data, role, kind, size, isDeleted }) {
-    const mayBeText = this.archive?.canSearch ? kind === 'text' : size <= PRIVATE_TEXT_BYTES_MAX;
-    return data === null && role === undefined && !isDeleted && mayBeText;
-  }
-
-  /**
-   * Only the payload of a long edit shows whether it updates an alert.
-   *
-   * @param {Entry[]} entries
-   */
-  async #loadEdits(entries) {
-    for (const given of entries) {
-      const entry = this.#timeline.get(given.id) ?? given;
-      const isCandidate = this.archive?.isCurrent === false && this.#mayBeEdit(entry);
-      if (!isCandidate && entry.role !== 'correction') continue;
-      await this.loadPayload(entry);
-      if (entry.payloadState === 'failed') throw new Error('An edit could not be loaded.');
-    }
-  }
-
-  /** @param {Entry} entry */
-  #lacksOriginal(entry) {
-    const { messages } = this.#conversation;
-    const isKnown = this.#timeline.get(entry.target) || messages.originals.has(entry.target ?? '');
-    return contentOf(entry, messages.member.names).update !== undefined && !isKnown;
-  }
-
-  /** @param {Entry} update */
-  async #findOriginal(update) {
-    /** @type {string | null} */
-    let position = 'now';
-    for (let count = 0; count < AMENDMENT_PAGES_MAX && position !== null; count += 1) {
-      if (!this.#lacksOriginal(update)) return;
-      /** @type {Page} */
-      const { entries, next } = await this.#server().scan(position);
-      const originals = entries.filter(({ id }) => id === update.target);
-      this.#conversation.relate(entries, originals);
-      position = next;
-    }
-  }
-
-  /** @param {Entry[]} entries */
-  #noteComplete(entries) {
-    for (const entry of entries) this.#completed.add(firstIdOf(entry));
   }
 }

@@ -199,7 +199,7 @@ export class Search {
       if (isOnDevice) return;
       this.#skipped.add(channel);
       const times = [...state.found.values()].map(({ ts }) => ts);
-      if (times.length > 0) await history.learnAmendments(times.reduce((a, b) => Math.min(a, b)));
+      if (times.length > 0) await history.amendments.learn(times.reduce((a, b) => Math.min(a, b)));
       return;
     }
     let count = 0;
@@ -207,7 +207,7 @@ export class Search {
       if (state.next === null || this.#isStopped) return;
       const { entries, next } = await archive.search(this.#query, state.next, STEP);
       // A result must not show a text that was retracted later.
-      if (entries.length > 0) await history.learnAmendments(entries[0].ts);
+      if (entries.length > 0) await history.amendments.learn(entries[0].ts);
       const found = entries.map((entry) => conversation.timeline.get(entry.id) ?? entry);
       const files = found.filter(({ kind }) => kind === 'binary');
       await Promise.all(

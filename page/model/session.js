@@ -227,7 +227,8 @@ export class Session {
     const author = conversation.messages.resolveAlone(entry).author;
     if (author !== null) this.#listener.active(author, 'wrote', entry.time);
     if (entry.role === 'correction' || entry.role === 'takeBack') this.#listener.amended();
-    if (entry.isLive && entry.role === 'correction') this.#parts.history.complete([entry]);
+    if (entry.isLive && entry.role === 'correction')
+      this.#parts.history.amendments.complete([entry]);
     const isRecent = (arrived === 'missed' && !wasRead) || when === 'live';
     if (isRecent) this.#announce(entry);
   }

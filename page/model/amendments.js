@@ -93,7 +93,8 @@ export class Amendments {
     this.#hasJumped = true;
     const last = stored.at(-1);
     if (last === undefined || this.#archive === null) return;
-    if (this.#archive.isCurrent !== false) await this.#archive.upTo(last);
+    if (await this.#isCopyCompleteFrom(stored[0].ts)) return;
+    if (this.#archive?.isCurrent !== false) await this.#archive?.upTo(last);
     await this.#searchAmendments(stored[0].ts);
   }
 
@@ -116,7 +117,7 @@ export class Amendments {
    */
   async #searchAmendments(ts) {
     const archive = this.#archive;
-    if (archive?.isCurrent !== false) return;
+    if (archive?.isCurrent !== false || (await this.#isCopyCompleteFrom(ts))) return;
     const state = this.#searched;
     for (let count = 0; state.next !== null && state.ts >= ts; count += 1) {
       if (count === AMENDMENT_PAGES_MAX) break;
@@ -125,6 +126,18 @@ export class Amendments {
       this.#conversation.relate(entries);
       Object.assign(state, { next, ts: entries[0]?.ts ?? state.ts });
     }
+  }
+
+  /** @param {number} ts */
+  async #isCopyCompleteFrom(ts) {
+    let isComplete = false;
+    await this.#conversation.fromCopy((copy) =>
+      copy.scan((entry) => {
+        isComplete = entry.ts <= ts;
+        return !isComplete && !entry.hole;
+      }),
+    );
+    return isComplete && !this.#timeline.hasHoleAtEnd;
   }
 
   /** @param {Entry} entry */

@@ -155,7 +155,8 @@ export class MessageView {
     const { state, text, source } = message;
     const isStub = state === 'shown' && source.data === null;
     const stub = isStub ? [source.payloadState, source.fileName] : [];
-    if (!this.#hasChanged.content(state, text ?? source.data, message.update?.id, ...stub)) return;
+    const alert = [message.update?.id, message.alert?.title];
+    if (!this.#hasChanged.content(state, text ?? source.data, ...alert, ...stub)) return;
     const hadFocus = this.#body.contains(document.activeElement);
     this.#content?.release();
     this.#content = new MessageContent(message, {

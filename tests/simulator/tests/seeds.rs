@@ -59,6 +59,12 @@ fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
     simulate_one(1_799_463_289_682);
 }
 
+/// V4.5
+#[test]
+fn an_invitation_during_a_salvage_reveals_nothing_after_a_wrong_clock() {
+    simulate_one(1_799_490_642_989);
+}
+
 /// Z3.6
 #[test]
 fn a_cursor_from_a_lost_store_causes_a_notice_while_the_counter_is_ahead() {

@@ -1,6 +1,7 @@
 //! The history for other threads: HTTP requests and the control socket.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
@@ -43,6 +44,12 @@ impl History {
         self.machine
             .receive(&self.inbox.ask(question), Duration::MAX)
             .ok()
+    }
+
+    /// Whether the counter is above every stored position. The unread part of a file can contain higher ones.
+    pub(crate) fn knows_all_positions(&self) -> bool {
+        let file = self.file.as_ref();
+        file.is_none_or(|(queue, _)| !queue.is_partly_read.load(Ordering::Relaxed))
     }
 
     /// Makes the node apply deletions. `None` if the node has ended.

@@ -40,6 +40,8 @@ pub(crate) struct Queue {
     has_ended: AtomicBool,
     /// Whether the window's table contains messages that the archive will get later.
     has_deferred: AtomicBool,
+    /// Whether the start could not read the whole file.
+    pub(crate) is_partly_read: AtomicBool,
     /// The node's stamps after its shutdown.
     pub(crate) last_stamps: Mutex<Option<String>>,
     /// When a read has last waited long for a commit.

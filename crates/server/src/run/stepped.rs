@@ -174,6 +174,11 @@ impl Services {
             .collect()
     }
 
+    /// Whether the server accepts `mles invite --from now`.
+    pub fn knows_all_positions(&self) -> bool {
+        self.history.knows_all_positions()
+    }
+
     /// Runs the daily check of the file now.
     pub fn check_file(&self) {
         let folder = folder_of(&self.counters.health().path);

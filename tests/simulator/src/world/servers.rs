@@ -97,6 +97,10 @@ impl World<'_> {
         let at = self.now();
         let process = self.servers[server].process.filter(|_| at > GUEST_FROM / 4);
         let counter = process.and_then(|process| {
+            let services = self.processes[process].services.as_ref();
+            if services.is_some_and(|services| !services.knows_all_positions()) {
+                return None;
+            }
             let now = self.processes[process].threads.node_time();
             self.processes[process].inspect(|node| node.counter(now))
         });

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use mles_sansio::NodeId;
 
@@ -154,6 +155,8 @@ impl Writer {
         let Reading { node, extent, .. } = reading;
         self.known_file = identity(self.path.metadata()).filter(|_| extent == Extent::Whole);
         self.care.has_unknown_loss |= extent == Extent::Part;
+        let is_partly_read = &self.queue.is_partly_read;
+        is_partly_read.store(extent != Extent::Whole, Ordering::Relaxed);
         self.first_stamps = node.stamps();
         self.marks.raise(node.counter(start_time(&machine)));
         (node, opened)

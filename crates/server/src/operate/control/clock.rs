@@ -16,6 +16,11 @@ const SKEW_MAX: u64 = 10 * MINUTE;
 
 impl Operator {
     pub(super) fn counter(&self) -> Result<u64, String> {
+        if !self.history.knows_all_positions() {
+            let why = "the server could not read its whole history file; fix the cause that 'mles status' names, \
+                       or give a date";
+            return Err(why.to_owned());
+        }
         let counter = self
             .history
             .ask(|thread| thread.node().counter(thread.now()));

@@ -65,6 +65,12 @@ fn an_invitation_during_a_salvage_reveals_nothing_after_a_wrong_clock() {
     simulate_one(1_799_490_642_989);
 }
 
+/// V2.5
+#[test]
+fn a_message_during_a_salvage_causes_a_notice_after_a_wrong_clock() {
+    simulate_one(1_799_490_645_309);
+}
+
 /// Z3.6
 #[test]
 fn a_cursor_from_a_lost_store_causes_a_notice_while_the_counter_is_ahead() {

@@ -12,6 +12,8 @@ use mles_sansio::{Name, NodeId};
 use super::{Writer, opened};
 use crate::history::base::location::{loss_marks, write_mark};
 use crate::history::base::platform::Machine;
+use crate::history::file::tables::running;
+use crate::history::file::trouble::Trouble;
 
 #[derive(Debug)]
 pub(super) struct Marks {
@@ -115,6 +117,20 @@ impl Writer {
         } else if !self.policy.is_complete() && self.queue.has_unsaved() {
             self.marks.set();
         }
+    }
+
+    /// Call it for a file that the node has not read. After a wrong clock, the file can contain higher positions than
+    /// this run has given. A client that resumes there would skip this run's messages, so it needs a gap notice.
+    pub(super) fn report_low_positions(&mut self) -> Result<(), Trouble> {
+        let highest = running::highest_position(opened(&mut self.database)?.connection())?;
+        if highest > self.marks.counter().max(self.queue.machine.unix()) {
+            self.marks.raise(highest);
+            self.care.has_unknown_loss = true;
+            if let Some(loss) = self.take_unknown_loss() {
+                self.queue.inbox.send(loss);
+            }
+        }
+        Ok(())
     }
 
     /// If an earlier run or a damaged file has lost messages, the next commit records that. Returns the same news for the node.

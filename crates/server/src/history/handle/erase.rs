@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mles_sansio::Name;
-use mles_sansio::internal::{Reference, Role};
+use mles_sansio::internal::{Reference, Role, person};
 
 use super::History;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
@@ -21,6 +21,8 @@ const IDLE_POLLS_MAX: u32 = 300;
 
 const PAUSED: &str = "the disk is full or slow, or another program is reading the file; the server removes the \
                       remaining messages from the file as soon as it can";
+const SEVERAL_EDITORS: &str = "the message is gone, and several people have sent edits that name it; give the ID of \
+                               one of the author's edits";
 const STOPPING: &str = "the server is stopping";
 const NOT_WRITABLE: &str = "the server can't write to the history file, or the disk is too slow; fix the cause \
                             that 'mles status' names, and repeat the command";
@@ -158,10 +160,13 @@ impl Eraser {
                 .ask(move |thread| thread.node().deletion_of(&channel, id).cloned());
             let deletion = deletion.ok_or(STOPPING)?;
             let may_be_author = |uid: &Name| deletion.as_ref().is_none_or(|it| it.may_be_by(uid));
-            widened.editor = editors
+            let mut editors = editors
                 .into_iter()
-                .find(may_be_author)
-                .filter(|_| filter.is_whole_message());
+                .filter(|uid| may_be_author(uid) && filter.is_whole_message());
+            widened.editor = editors.next();
+            if editors.any(|other| widened.editor.as_deref().map(person) != Some(person(&other))) {
+                return Err(SEVERAL_EDITORS.to_owned());
+            }
             return Ok(widened);
         };
         widened.editor = Some(named.uid.clone());

@@ -201,14 +201,18 @@ impl Reading<'_> {
         let caller = self.caller.clone();
         let answer = self.history.ask(move |thread| {
             let earlier = thread.node().deletion_of(&caller.channel, id).cloned();
-            let mut delete = |message| {
+            let mut last = id;
+            let mut delete = |message: Record| {
+                let id = message.id();
                 let input = history::Input::Delete {
                     caller: caller.clone(),
                     message: Box::new(message),
                     token: token.clone(),
                 };
                 match thread.step(input.into()) {
-                    Some(Output::History(history::Output::Answer(result))) => result,
+                    Some(Output::History(history::Output::Answer(result))) => {
+                        result.map(|()| last = id)
+                    }
                     _ => Err(STOPPING),
                 }
             };
@@ -231,10 +235,10 @@ impl Reading<'_> {
                     named.map_or(Ok(()), delete)?;
                 }
             }
-            Ok(thread.commit())
+            Ok((last, thread.commit()))
         });
-        let commit = answer.ok_or(STOPPING)??;
-        Ok(self.is_stored(id, commit))
+        let (last, commit) = answer.ok_or(STOPPING)??;
+        Ok(self.is_stored(last, commit))
     }
 
     fn is_stored(&self, deleted: EntryId, commit: Commit) -> bool {

@@ -52,9 +52,7 @@ impl Writer {
     pub(super) fn begin_comparison(&mut self) -> Result<(), Trouble> {
         self.reopen()?;
         self.counters.health().is_unread = !self.knows_file();
-        if !self.knows_file() {
-            self.report_low_positions()?;
-        }
+        self.report_low_positions()?;
         let database = opened(&mut self.database)?;
         database.begin()?;
         database.measure_window()?;

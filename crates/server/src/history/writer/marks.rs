@@ -20,6 +20,8 @@ pub(super) struct Marks {
     node: NodeId,
     /// The highest position that is known, and when it was. The clock can be far behind it.
     newest: (u64, Instant),
+    /// The counter at a start without the whole file, until the file is readable.
+    pub(super) unchecked_start: Option<u64>,
     pub(super) own: PathBuf,
     /// The marks to remove when the file contains all messages, and the loss of earlier runs.
     existing: Vec<PathBuf>,
@@ -33,6 +35,7 @@ impl Marks {
         Self {
             node,
             newest: (0, machine.now()),
+            unchecked_start: None,
             own: with_suffix(path, &format!("-incomplete-{node}")),
             existing: Vec::new(),
             number: 0,
@@ -119,11 +122,15 @@ impl Writer {
         }
     }
 
-    /// Call it for a file that the node has not read. After a wrong clock, the file can contain higher positions than
-    /// this run has given. A client that resumes there would skip this run's messages, so it needs a gap notice.
+    /// After a wrong clock, a file that the start could not read may contain higher positions than this run has given.
+    /// A client that resumes at those positions would skip this run's messages, so that client needs a gap notice.
     pub(super) fn report_low_positions(&mut self) -> Result<(), Trouble> {
-        let highest = running::highest_position(opened(&mut self.database)?.connection())?;
-        if highest > self.marks.counter().max(self.queue.machine.unix()) {
+        let Some(first) = self.marks.unchecked_start else {
+            return Ok(());
+        };
+        let highest = running::highest_message(opened(&mut self.database)?.connection())?;
+        self.marks.unchecked_start = None;
+        if highest > first {
             self.marks.raise(highest);
             self.care.has_unknown_loss = true;
             if let Some(loss) = self.take_unknown_loss() {

@@ -6,6 +6,7 @@
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use mles_common::io::file::with_suffix;
 
@@ -83,6 +84,7 @@ impl Writer {
         let opened = self.open_database().and_then(|database| {
             if database.was_empty {
                 self.known_file = identity(self.path.metadata());
+                self.queue.is_partly_read.store(false, Ordering::Relaxed);
             }
             // A restart is of no use before the next run can read the whole file.
             if !self.knows_file() {

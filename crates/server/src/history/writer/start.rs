@@ -158,7 +158,9 @@ impl Writer {
         let is_partly_read = &self.queue.is_partly_read;
         is_partly_read.store(extent != Extent::Whole, Ordering::Relaxed);
         self.first_stamps = node.stamps();
-        self.marks.raise(node.counter(start_time(&machine)));
+        let counter = node.counter(start_time(&machine));
+        self.marks.raise(counter);
+        self.marks.unchecked_start = (extent != Extent::Whole).then_some(counter);
         (node, opened)
     }
 

@@ -123,13 +123,15 @@ pub(crate) fn read(connection: &Connection) -> Result<StoredTime, Trouble> {
 pub(crate) fn highest_position(connection: &Connection) -> Result<u64, Trouble> {
     let stored = read(connection)?;
     let noted = stored.notes.last().map_or(0, |note| note.position);
-    let select = format!(
-        "SELECT ifnull(max(ts), 0) FROM entry WHERE ts < {}",
-        TimeNote::LATEST
-    );
-    Ok(noted
-        .max(stored.highest)
-        .max(number(connection, &select)?.unsigned_abs()))
+    Ok(noted.max(stored.highest).max(highest_message(connection)?))
+}
+
+/// The highest position of any message.
+pub(crate) fn highest_message(connection: &Connection) -> Result<u64, Trouble> {
+    let latest = TimeNote::LATEST as i64;
+    let select = format!("SELECT ifnull(max(ts), 0) FROM entry WHERE ts < {latest}");
+    let archived = latest_archived(connection, latest).unwrap_or(0);
+    Ok(archived.max(number(connection, &select)?.unsigned_abs()))
 }
 
 fn note_in(row: &Row<'_>) -> rusqlite::Result<TimeNote> {

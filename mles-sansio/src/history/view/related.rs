@@ -183,7 +183,7 @@ impl<A: Queries> View<A> {
         Ok(OtherVersions::Later(others))
     }
 
-    /// All edits and updates that name a message, whoever has sent them.
+    /// All edits and updates that name a message, from any sender.
     pub fn corrections_of(&self, id: EntryId) -> Result<Vec<Record>, A::Error> {
         let mut corrections = Vec::new();
         self.scan_references(&[id].into(), &mut |message| {

@@ -6,23 +6,23 @@ use std::sync::{Condvar, Mutex};
 use std::time::{Duration, Instant};
 
 use backlog::{Backlog, WriterState};
-use group::Group;
 use mles_common::io::thread::lock;
 use mles_connection::incoming::IncomingBudget;
-use mles_sansio::history::Backlog as Level;
-use mles_sansio::{BATCH, Name, NodeId, StoredAt};
+use mles_sansio::{BATCH, Name, NodeId};
+use state::State;
 use waiter::Waiter;
 
 use crate::Node;
 use crate::base::budgets::Budgets;
 use crate::base::inbox::Inbox;
-use crate::history::base::changes::{Changes, Stored};
+use crate::history::base::changes::Stored;
 use crate::history::base::platform::Machine;
 
 pub(crate) mod backlog;
 mod group;
 mod items;
 mod level;
+mod state;
 pub(crate) mod waiter;
 
 pub(crate) use items::{Batch, Waiting};
@@ -48,32 +48,6 @@ pub(crate) struct Queue {
     pub(crate) slow_at: Mutex<Option<Instant>>,
     pub(crate) inbox: Inbox,
     pub(crate) machine: Machine,
-}
-
-#[derive(Debug, Default)]
-struct State {
-    waiting: Waiting,
-    /// The cost of the new entries in bytes, and their cost after they were last thinned.
-    cost: u64,
-    thinned_cost: u64,
-    backlog: Backlog,
-    group: Group,
-    /// The level that the node was last told.
-    level: Level,
-    /// Since when that level is above the lowest.
-    raised_at: Option<Instant>,
-    last_listed: Option<StoredAt>,
-    /// Whether there is something that the writer should not wait with.
-    is_urgent: bool,
-    /// Whether holes wait for the archive.
-    has_archive_changes: bool,
-    /// Whether the writer has to be woken.
-    has_changed: bool,
-    /// Whether the writer has taken messages since its last commit.
-    is_writer_behind: bool,
-    /// Present while a failed writer still deletes: the messages that it has taken from the backlog.
-    refused_turn: Option<Vec<Stored>>,
-    is_closed: bool,
 }
 
 impl Queue {
@@ -432,68 +406,12 @@ impl Queue {
     }
 }
 
-impl State {
-    fn is_costly(&self) -> bool {
-        self.cost >= self.backlog.scale.of(COST_HIGH)
-    }
-
-    fn is_idle(&self) -> bool {
-        self.is_idle_but_for_backlog() && self.backlog.is_empty()
-    }
-
-    fn is_idle_but_for_backlog(&self) -> bool {
-        self.waiting.new.is_empty()
-            && self.waiting.changes.is_empty()
-            && self.waiting.waiters.is_empty()
-    }
-
-    fn add_waiter(&mut self, now: Instant, channel: Option<&str>, waiter: Waiter) {
-        let waiter = match channel {
-            Some(channel) => self.backlog.wait(now, channel, waiter),
-            None => Some(waiter),
-        };
-        // A writer that hangs takes none. Those that are dropped learn it at once.
-        let has_room =
-            self.waiting.waiters.len() < WAITERS_MAX || matches!(waiter, Some(Waiter::Session(_)));
-        let is_accepted = self.refused_turn.is_some() && matches!(waiter, Some(Waiter::Changes(_)));
-        if has_room && (is_accepted || !self.backlog.has_failed(now)) {
-            self.waiting.waiters.extend(waiter);
-        }
-    }
-
-    /// Applies changes to the entries that wait, and queues them for the file.
-    fn apply(&mut self, changes: Changes) {
-        let new = &mut self.waiting.new;
-        for deletion in &changes.deletions {
-            // Otherwise `thin` would take the message for a loss.
-            let new = new.extract_if(.., |it| it.is_deleted_by(deletion));
-            self.cost -= new.map(|it| it.record.cost()).sum::<u64>();
-            self.backlog
-                .retain(&deletion.channel, |it| !it.is_deleted_by(deletion));
-            if let Some(turn) = &mut self.refused_turn {
-                turn.retain(|stored| !stored.is_deleted_by(deletion));
-            }
-        }
-        // An alarm that a crash has lost would be raised again.
-        self.is_urgent |= changes
-            .watches
-            .values()
-            .flatten()
-            .any(|it| it.silent_since.is_some());
-        self.is_urgent |= changes.closes_file || !changes.deletions.is_empty();
-        self.has_archive_changes |= changes.concerns_archive();
-        self.waiting.changes.append(changes);
-    }
-}
-
 /// With entries of this cost in bytes, the writer does not wait for the interval between commits.
 pub(crate) const COST_HIGH: u64 = 4 << 20;
 
 /// The queue is thinned when its cost has doubled, or has grown by a quarter of a full backlog. It must have grown by
 /// at least this many bytes.
 const THIN_MIN: u64 = 256 << 10;
-
-const WAITERS_MAX: usize = 4096;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 

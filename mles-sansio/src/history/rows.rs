@@ -191,16 +191,16 @@ pub trait Rows {
         Ok(())
     }
 
-    /// Passes the wanted rows to `visit`, newest first.
-    #[doc(hidden)]
-    fn scan_wanted(&self, _wanted: Wanted<'_>, _visit: Visitor<'_>) -> Result<(), Self::Error> {
-        Ok(())
-    }
-
     /// The highest stamp of such a row that a retention or a size limit has removed, or 0.
     #[doc(hidden)]
     fn removed_stamp(&self) -> Result<u64, Self::Error> {
         Ok(0)
+    }
+
+    /// Passes the wanted rows to `visit`, newest first.
+    #[doc(hidden)]
+    fn scan_wanted(&self, _wanted: Wanted<'_>, _visit: Visitor<'_>) -> Result<(), Self::Error> {
+        Ok(())
     }
 
     /// Replaces a stub of [`scan`](Self::scan) by its payload, or marks the stub as expired.

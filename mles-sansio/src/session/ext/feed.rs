@@ -6,8 +6,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-use crate::access::{Denial, Refusal, Rules};
-use crate::access::{Original, Sight};
+use crate::access::{Denial, Original, Refusal, Rules, Sight};
 use crate::api::{
     CloseReason, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation,
 };

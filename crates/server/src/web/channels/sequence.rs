@@ -55,7 +55,7 @@ pub(super) fn link(
     }
 
     let version = search.finish();
-    // Clients hide the corrections of a deleted message.
+    // A deleted alert has ended, so its next version starts a new one.
     if let Some(first) = version.first
         && history.ask(move |thread| thread.node().deletion_of(&channel, first).is_some())?
     {

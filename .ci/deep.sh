@@ -194,7 +194,7 @@ fuzz() {
 
 # The servers on `mles-endpoint` that `smol_adapter` leaves out, and the route in axum.
 other_adapters() {
-    .ci/adapters tokio async-std axum
+    .ci/adapters tokio async-std axum users
 }
 
 embedding() {

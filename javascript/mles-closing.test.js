@@ -60,7 +60,7 @@ test('finish() tells what has not arrived', async () => {
   w.again();
   w.close(1000);
   await settled();
-  assert.match(w.end[0], /may not have arrived, or were too large: 1\.$/);
+  assert.match(w.end[0], /may not have arrived, were too large, or were refused: 1\.$/);
 
   w = world();
   w.begin('bob: hello');

@@ -25,8 +25,9 @@ export type Status = 'idle' | 'connecting' | 'joined' | 'waiting' | 'closed' | '
  *   whether it arrived
  * - `doubt`: the replay could not tell, or the client has given up; resend() sends it again
  * - `large`: larger than the server takes
+ * - `refused`: the server has refused it, so nobody gets it; see `reason`
  */
-export type Sending = 'pending' | 'sent' | 'checking' | 'doubt' | 'large';
+export type Sending = 'pending' | 'sent' | 'checking' | 'doubt' | 'large' | 'refused';
 
 /** A message of this client. */
 export interface Message {
@@ -34,6 +35,8 @@ export interface Message {
   /** In bytes. */
   readonly size: number;
   readonly state: Sending;
+  /** The server's words, if the state is `refused`. A private channel does not report them. */
+  readonly reason?: string;
   /** A server with entries has confirmed it. */
   readonly accepted: boolean;
   /** Of its entry, once it is accepted. Undefined if the receipt is lost, for example because the history has evicted it. */

@@ -155,10 +155,10 @@ export function authOf(name, channel, key = '') {
 /** The first frame of a session (H1). `live` is the text that the server sends after the history (J2.7). */
 export function headerOf({ name, channel, key = '', live, entries, since, sent, last, start, stubs, notices, push, ...more }) {
   const auth = key === '' ? undefined : authOf(name, channel, key);
-  const { device, person, watch, seen, owners, stored, access, liveStubs, date } = more;
+  const { device, person, watch, seen, owners, stored, refusals, access, liveStubs, date } = more;
   return JSON.stringify({
     uid: name, channel, auth, live, entries, since, sent, last, start, stubs, notices, push, device, person, watch, seen, owners, stored, access,
-    live_stubs: liveStubs, date,
+    live_stubs: liveStubs, date, refusals,
   });
 }
 
@@ -328,6 +328,8 @@ const REFUSALS = new Set([4000, 4001, 4002, 4003, 4011]);
 /** What a close code means: { retry, text }. `opened`: whether the WebSocket was ever open. */
 export function explainClose(code, opened = true, reason = '') {
   if (code === 4001 && /^this (key|name)/.test(reason)) return { retry: false, text: `T${reason.slice(1)}.` }; // A7.1
+  if (code === 4001 && reason.startsWith('refused: ')) return { retry: false, text: `R${reason.slice(1)}` };
+  if (code === 4004 && reason.startsWith('the server could not check')) return { retry: true, text: 'The server could not check this client.' };
   if (code === 4004 && reason.startsWith('the operator has blocked')) return { retry: true, text: 'The operator has blocked this client for a while.' };
   if (code === 1006 && !opened) return { retry: true, text: 'The server cannot be reached.' };
   const [retry, text] = CLOSES[code] ?? [true, 'The server ended the connection.'];
@@ -625,6 +627,18 @@ class Outgoing {
     this.unconfirmed = new Queue([...this.#kept.toArray().map(({ message }) => message), ...this.unconfirmed.toArray()]);
     this.accepted = this.#confirmed -= this.#kept.length;
     [this.#kept, this.#keptBytes] = [new Queue(), 0];
+  }
+
+  /**
+   * The next message is refused, and uses up its number (E5.3). Returns it and the later ones, which the server drops.
+   * @param {unknown} number
+   * @returns {object[] | null} Null if the next message has another number.
+   */
+  refuse(number) {
+    if (number !== this.#confirmed + 1 || this.unconfirmed.length === 0) return null;
+    this.accepted = this.#confirmed += 1;
+    [this.#kept, this.#keptBytes] = [new Queue(), 0]; // no later header's `sent` may fall below this number
+    return this.unconfirmed.splitOff(0);
   }
 
   /** Takes out messages that the server has refused. They use no number. */
@@ -1017,7 +1031,7 @@ export class Client extends EventTarget {
   #guesser = new Guesser();
   #tries = 0; // since a connection lasted
   #dials = 0;
-  #lost = 0; // own messages whose state is `doubt` or `large`
+  #lost = 0; // own messages whose state is `doubt`, `large` or `refused`
   #unstored = 0; // events `unstored` that no NotStoredError has reported
   #finishing = null; // { promise, resolve, reject } of finish()
   #cancelGiveUp = null; // a function, while close() is sending
@@ -1243,7 +1257,7 @@ export class Client extends EventTarget {
 
   /** What the program has to learn about messages that the client no longer tries to send, or null. */
   get #failure() {
-    if (this.#lost > 0) return new Error(`Messages that may not have arrived, or were too large: ${this.#lost}.`);
+    if (this.#lost > 0) return new Error(`Messages that may not have arrived, were too large, or were refused: ${this.#lost}.`);
     return this.#unstored > 0 ? new NotStoredError(this.#unstored) : null;
   }
 
@@ -1805,6 +1819,7 @@ export class Client extends EventTarget {
     if (roomWith({ ...longest, stored: true }) >= 0) members.stored = true; // V7.1
     if (this.#watchesKey && this.key !== '' && roomWith({ ...longest, access: true }) >= 0) members.access = true; // A11.1
     if (this.#liveStubs && roomWith({ ...longest, liveStubs: true }) >= 0) members.liveStubs = true; // V1.6
+    if (roomWith({ ...longest, refusals: true }) >= 0) members.refusals = true; // E5.1
     const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
     if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
     const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
@@ -1901,9 +1916,28 @@ export class Client extends EventTarget {
     this.#emit('access', {});
   }
 
+  /**
+   * The server has refused a message, and drops the later ones until it gets the token (E5.3).
+   * @param {object} link
+   * @param {{ refused: unknown, reason: unknown }} notice
+   */
+  #receiveRefusal(link, { refused, reason }) {
+    link.frames -= 1; // the event `live` counts entries
+    const [message, ...later] = this.#outgoing.refuse(refused) ?? [];
+    if (message === undefined) return this.#closed(link, 1006, '', false); // the next answer shows where to continue
+    link.sent = new Queue();
+    if (!link.closing) link.socket.send(this.#outgoing.token);
+    this.#guesser.forget(message);
+    this.#requeue(later);
+    message.reason = typeof reason === 'string' ? reason : '';
+    this.#setState(message, 'refused');
+    this.#flush();
+  }
+
   #receiveEntry(link, frame) {
     const [envelope, data] = splitFrame(frame);
     const isNotice = typeof data === 'string' && envelope.at === undefined && envelope.accepted === undefined;
+    if (isNotice && envelope.refused !== undefined) return this.#receiveRefusal(link, envelope);
     if (isNotice && this.access !== undefined && typeof envelope.access === 'string') return this.#receiveAccess(link, envelope);
     if (isNotice && this.keep !== undefined) return this.#receiveNotice(link, envelope);
     const entry = parseEntry(envelope, data);
@@ -2125,7 +2159,7 @@ export class Client extends EventTarget {
 
   #setState(message, state, moved = null) {
     if (message.accepted && message.state === 'sent' && state !== 'large') return; // also while it is sent again after a crash
-    const isLost = (it) => it === 'doubt' || it === 'large';
+    const isLost = (it) => it === 'doubt' || it === 'large' || it === 'refused';
     this.#lost += isLost(state) - isLost(message.state);
     message.state = state;
     this.#emit('sending', { message, moved });

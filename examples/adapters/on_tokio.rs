@@ -1,15 +1,13 @@
 //! A Mles server on tokio, with peers and bridges. It keeps its history in the file `MLES_SAVED`.
 
-use std::io::{self, Write};
-use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
-use std::{env, fs};
+use std::{env, fs, io};
 
-use mles_endpoint::{Endpoint, expect_tls};
+use mles_endpoint::{Change, Endpoint, expect_tls};
 use mles_sansio::{Event, Output};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::task::JoinSet;
+use tokio::task::spawn_blocking;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tokio_util::compat::TokioAsyncReadCompatExt;
 
@@ -22,11 +20,17 @@ async fn main() -> Result<()> {
     let settings = Settings::from_environment()?;
     let sleep_until = |at: Instant| tokio::time::sleep_until(at.into());
     let mut endpoint = Endpoint::new(settings.config, settings.limits, sleep_until)?;
-    let file = env::var("MLES_SAVED").ok();
-    if let Some(file) = &file
-        && fs::exists(file)?
-    {
-        endpoint.restore(&fs::read(file)?)?;
+    if let Ok(file) = env::var("MLES_SAVED") {
+        let stored = if fs::exists(&file)? {
+            fs::read(&file)?
+        } else {
+            Vec::new()
+        };
+        let store = move |change: Change| {
+            let file = file.clone();
+            async { spawn_blocking(move || change.write_to(file)).await? }
+        };
+        endpoint.keep_history(&stored, store).await?;
     }
 
     endpoint.connect(settings.peers, move |host, port| {
@@ -45,10 +49,6 @@ async fn main() -> Result<()> {
     eprintln!("wss://{}", listener.local_addr()?);
 
     let (mut second, mut is_paused) = (tokio::time::interval(Duration::from_secs(1)), false);
-    let (mut minute, mut saving) = (
-        tokio::time::interval(Duration::from_secs(60)),
-        JoinSet::new(),
-    );
     loop {
         tokio::select! {
             accepted = listener.accept(), if !is_paused => {
@@ -67,30 +67,10 @@ async fn main() -> Result<()> {
             output = endpoint.next() => match output {
                 Some(Output::Notice(notice)) => eprintln!("{notice}"),
                 Some(_) => {}
-                None => break,
-            },
-            // Another thread writes, because nobody is served while this loop waits.
-            _ = minute.tick(), if saving.is_empty() => if let Some(file) = file.clone() {
-                let history = endpoint.save();
-                saving.spawn_blocking(move || replace(&file, &history));
-            },
-            Some(saved) = saving.join_next() => if let Err(error) = saved? {
-                eprintln!("cannot save the history: {error}");
+                None => return Ok(()),
             },
             _ = terminate.recv() => endpoint.input(Event::Shutdown),
             _ = interrupt.recv() => endpoint.input(Event::Shutdown),
         }
     }
-
-    saving.join_all().await;
-    Ok(file.map_or(Ok(()), |file| replace(&file, &endpoint.save()))?)
-}
-
-fn replace(file: &str, content: &[u8]) -> io::Result<()> {
-    let temporary = format!("{file}.new");
-    let mut new = fs::File::create(&temporary)?;
-    new.set_permissions(fs::Permissions::from_mode(0o600))?;
-    new.write_all(content)?;
-    new.sync_all()?;
-    fs::rename(temporary, file)
 }

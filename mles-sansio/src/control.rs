@@ -53,17 +53,27 @@ pub enum Input {
     Announce(Name, Frame),
     /// An answer to [`Output::Decide`]: the client may join with at most these permissions.
     Admit(ConnId, Rights),
-    /// The other answer to [`Output::Decide`]. It also ends a session that was admitted earlier.
-    Refuse(ConnId),
+    /// An answer to [`Output::Decide`]: the client may not join, for this reason, which its user
+    /// reads. It also ends a session that was admitted earlier (A7.2).
+    Refuse(ConnId, Name),
+    /// An answer to [`Output::Decide`]: the runtime cannot decide now. It also ends a session that was
+    /// admitted earlier. The client connects again later.
+    TryAgain(ConnId),
+    /// Pass this in place of [`Event::Frame`](crate::Event::Frame) to refuse a message for this reason,
+    /// which its sender reads (E5.1). [`Node::sender`](crate::Node::sender) tells whose message it is.
+    RefuseMessage(ConnId, Frame, Name),
+    /// Send a message under this uid to one member, outside the history (E5.4). The answer is
+    /// [`Output::Sent`].
+    Send(ConnId, Name, Frame),
 }
 
 /// The content of [`Output::Control`](crate::Output::Control).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Output {
-    /// Decide whether a client may join, and answer with [`Input::Admit`] or [`Input::Refuse`]. At
-    /// the header's deadline, the node closes the client. The node emits this only with
-    /// [`Config::host_admits`](crate::Config::host_admits).
+    /// Decide whether a client may join, and answer with [`Input::Admit`], [`Input::Refuse`] or
+    /// [`Input::TryAgain`]. At the header's deadline, the node closes the client. The node emits this
+    /// only with [`Config::host_admits`](crate::Config::host_admits).
     Decide {
         /// The client.
         conn: ConnId,
@@ -76,6 +86,9 @@ pub enum Output {
     Pace(ConnId, Pace),
     /// The id of the server's message. `None` during a shutdown, or if the channel's name is empty.
     Announced(Option<EntryId>),
+    /// Whether the node has queued the message of [`Input::Send`]. It has not if the connection is no
+    /// member, or is lagging.
+    Sent(bool),
     /// A client has reached its rate. This is for the log, at most once a minute for each key or
     /// address.
     Slowed {

@@ -5,7 +5,6 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::access::Denial;
 use crate::api::{
     CloseReason, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output, Role,
     Source, Violation,
@@ -26,6 +25,7 @@ mod replay;
 use ext::access::{Access, AwaitCheck, Permit};
 use ext::catch_up::{CatchUp, CatchUps};
 use ext::device::Device;
+use ext::direct::DirectMessages;
 use ext::feed::{Feed, Feeds};
 pub(crate) use ext::feed::{report_deletion_to_feeds, report_gap_to_feeds, send_to_feeds};
 use ext::host::AwaitHost;
@@ -59,6 +59,7 @@ pub(crate) struct Sessions {
     slowdown: Slowdown,
     held: Held,
     feeds: Feeds,
+    direct: DirectMessages,
     pub(crate) private_channels: PrivateChannels,
 }
 
@@ -151,10 +152,13 @@ impl Sessions {
             (ConnEvent::Frame(_), Conn::Joined(session)) if session.is_watcher => {
                 return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
             }
+            (ConnEvent::Frame(frame), Conn::Joined(session)) if session.is_rewinding => {
+                self.discard_until_token(cx, conn, &frame); // E5.2
+            }
             (ConnEvent::Frame(frame), Conn::Joined(session)) => {
                 let who = match session.use_write_permission() {
                     Ok(who) => who,
-                    Err(who) => return self.deny(cx, conn, Denial::ReadOnly, Some(who)), // A5.1
+                    Err((denial, who)) => return self.deny(cx, conn, denial, Some(who)), // A5.1
                 };
                 session.record_activity(cx.now.mono);
                 cx.out.stats.messages += 1;
@@ -328,6 +332,8 @@ pub(crate) struct Session {
     is_watcher: bool,
     /// Whether it is a watcher that gets no messages (Y2.1).
     is_report: bool,
+    /// Whether its client has not answered the notice of a refused message yet (E5.2).
+    is_rewinding: bool,
     /// If it may share its uid (Y1.2).
     device: Option<Box<Device>>,
     /// If it is a feed. It is then a member of no channel, and `group` is that of its scope.

@@ -12,7 +12,7 @@ fn close_reasons_are_short_constants() {
         .iter()
         .chain(&all)
     {
-        let reason: &'static str = why.reason();
+        let reason = why.reason();
         assert!(reason.len() <= 123, "{reason}");
         assert_eq!(reason.is_empty(), *why == CloseReason::Answer);
         // X1.3: the codes of the table that a client may see, and no others.

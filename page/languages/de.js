@@ -243,6 +243,7 @@ export default {
   changeUnstored:
     'Deine Änderung wurde zugestellt, aber vielleicht nicht auf dem Server gespeichert',
   doubt: 'Vielleicht nicht angekommen',
+  messageRefused: 'Vom Server abgelehnt',
   large: 'Zu groß für diesen Server ({0})',
   sendAgain: 'Erneut senden',
   discard: 'Verwerfen',

@@ -237,6 +237,7 @@ export default {
   unstored: 'Delivered, but the server may not have stored it',
   changeUnstored: 'Your change was delivered, but the server may not have stored it',
   doubt: 'May not have arrived',
+  messageRefused: 'Refused by the server',
   large: 'Larger than this server takes ({0})',
   sendAgain: 'Send again',
   discard: 'Discard',

@@ -239,6 +239,7 @@ export default {
   unstored: 'Entregado, pero puede que el servidor no lo haya guardado',
   changeUnstored: 'Tu cambio se entregó, pero puede que el servidor no lo haya guardado',
   doubt: 'Puede que no haya llegado',
+  messageRefused: 'Rechazado por el servidor',
   large: 'Demasiado grande para este servidor ({0})',
   sendAgain: 'Volver a enviar',
   discard: 'Descartar',

@@ -247,6 +247,7 @@ export default {
   changeUnstored:
     'Votre modification a été distribuée, mais le serveur ne l’a peut-être pas enregistrée',
   doubt: 'N’est peut-être pas arrivé',
+  messageRefused: 'Refusé par le serveur',
   large: 'Trop volumineux pour ce serveur ({0})',
   sendAgain: 'Renvoyer',
   discard: 'Abandonner',

@@ -74,7 +74,7 @@ export function stateOf({ outgoing, isDoubtful, wasTried, ticket, upload }) {
  *
  * @param {Item} item
  */
-export const hasFailed = (item) => ['doubt', 'large'].includes(stateOf(item));
+export const hasFailed = (item) => ['doubt', 'large', 'refused'].includes(stateOf(item));
 
 /**
  * Returns the items in a record of sessionStorage. Release 0.1.0 stored `unsent` and `unsure`.

@@ -14,7 +14,7 @@ import {
   nameElement,
 } from '../base/dom.js';
 import { isAmendment } from '../model/entry.js';
-import { stateOf } from '../model/outbox.js';
+import { hasFailed, stateOf } from '../model/outbox.js';
 import { parts, t } from '../text/strings.js';
 import { bytesText, dayOf } from '../text/text.js';
 import { changeDetector, quoteParts } from '../base/elements.js';
@@ -255,14 +255,14 @@ export class MessageView {
     clearInterval(this.#progressTimer);
     this.element.dataset.sending = state;
     this.element.append(line);
-    const key = state === 'pending' && isAtRisk ? 'notStored' : state;
+    const key = state === 'pending' && isAtRisk ? 'notStored' : state === 'refused' ? 'messageRefused' : state;
     line.textContent = state === 'sent' ? '' : t(key, bytesText(entry.size));
     if (state === 'doubt') action('resend', 'sendAgain');
     if (item === undefined) return;
     if (state === 'sent' && entry.kind === 'binary') this.#drawProgress(item);
     if (state === 'pending' || (isUpload && ['sent', 'checking'].includes(state)))
       action('cancel', 'cancel');
-    if (state === 'doubt' || state === 'large') action('cancel', 'discard');
+    if (hasFailed(item)) action('cancel', 'discard');
   }
 
   /** @param {import('../model/outbox.js').Item} item */

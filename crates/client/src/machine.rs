@@ -73,7 +73,7 @@ impl Machine {
             has_ended: false,
             clock: Clock::new(),
             refused: None,
-            explainer: Explainer::new(options.hints),
+            explainer: Explainer::new(options.hints, options.config.key.is_some()),
             ages: AgeTracker::new(options.history.position.is_some()),
             names: Names::default(),
             sealer,
@@ -158,6 +158,8 @@ impl Machine {
                 progress.not_stored += range.end - range.start;
             } else if let ClientOutput::Skipped { number, .. } = output {
                 progress.left_out.push(*number);
+            } else if let ClientOutput::Rejected { .. } = output {
+                progress.rejected += 1;
             }
         }
     }
@@ -180,6 +182,14 @@ impl Machine {
                 self.tell(Update::Deleted(range))
             }
             ClientOutput::NotStored(range) => self.tell(Update::NotStored(range)),
+            ClientOutput::Rejected { number, reason } => {
+                let shown = if self.sealer.is_none() { &*reason } else { "" }; // D4.1
+                let reason = self.explainer.note_rejection(shown);
+                self.tell(Update::Rejected {
+                    index: number,
+                    reason,
+                });
+            }
             ClientOutput::Advanced(advance) => self.for_user.push(Report::Advanced(advance)),
             ClientOutput::Notice(notice) => self.notify(notice),
             ClientOutput::Refused {

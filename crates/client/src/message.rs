@@ -27,6 +27,15 @@ pub enum Update {
     /// you have not taken yet are merged into one range. [`Client::not_stored`](crate::Client::not_stored) returns the
     /// exact number.
     NotStored(Range<u64>),
+    /// The server has refused a message that you have sent, so nobody gets it. The client continues with the next
+    /// message, and [`close`](crate::Client::close) fails.
+    #[non_exhaustive]
+    Rejected {
+        /// The message's index, from 0.
+        index: u64,
+        /// The server's reason, without control characters.
+        reason: String,
+    },
     /// The client has reached its send rate, so the server delays its messages. None is lost. Only the first delay is
     /// reported.
     Slowed,

@@ -54,6 +54,7 @@ impl Options {
                 keep_alive: true,
                 resend_after_crash: true,
                 await_stored: true,
+                skip_rejected: true,
                 ..ClientConfig::new(name, channel)
             },
             trust: Trust::System,

@@ -17,6 +17,8 @@ pub struct Progress {
     pub awaiting_storage: Range<u64>,
     /// Number of earlier messages that were delivered, but may not be stored.
     pub not_stored: u64,
+    /// Number of messages that the server has refused. `accepted` and `confirmed` include them.
+    pub rejected: u64,
     /// When a write that had to wait for the network last made progress.
     pub uploaded_at: Option<Instant>,
     pub(crate) name: Name,

@@ -21,6 +21,7 @@ impl Client {
             | Update::Status(_)
             | Update::Deleted(_)
             | Update::NotStored(_)
+            | Update::Rejected { .. }
             | Update::Slowed => None,
         })
     }

@@ -194,7 +194,7 @@ impl Outbound {
         FollowUp::Nothing
     }
 
-    pub(crate) fn close(&mut self, conn: ConnId, code: u16, text: &'static str) -> FollowUp {
+    pub(crate) fn close(&mut self, conn: ConnId, code: u16, text: &str) -> FollowUp {
         self.groups.close_with_reason(conn, code, text);
         self.pending_sessions.push(conn);
         let linger = match code == CloseReason::Restarting.code() {

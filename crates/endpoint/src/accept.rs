@@ -14,10 +14,10 @@ use mles_connection::admission::{Admission, AdmittedConnection};
 use mles_connection::connections::Opened;
 use mles_connection::http::{Availability, Head, Health, Refusal, dated};
 use mles_connection::pending::{Pending, Policy, Progress};
-use mles_connection::transport::Tls;
+use mles_connection::transport::{Tls, Transport};
 use mles_connection::upgrade::{LINGER_BYTES, is_plain_http, may_be_tls};
 use mles_connection::woken::Woken;
-use mles_sansio::Source;
+use mles_sansio::{Role, Source};
 
 use crate::endpoint::{BoxedStream, Outcome};
 use crate::join;
@@ -70,6 +70,21 @@ pub(crate) struct Place {
     pub(crate) address: IpAddr,
     /// The latest request, until the host has got it.
     pub(crate) request: Cell<Option<Box<http::Request<()>>>>,
+}
+
+impl Place {
+    /// Counts a new connection, unless a limit is reached. Also returns the id of a connection in its
+    /// handshakes that has to make room.
+    pub(crate) fn admit(entrance: &Arc<Entrance>, address: IpAddr) -> Option<(Self, Option<u64>)> {
+        let (connection, evicted) = entrance.admission.admit(address).ok()?;
+        let place = Self {
+            entrance: entrance.clone(),
+            connection,
+            address,
+            request: Cell::default(),
+        };
+        Some((place, evicted))
+    }
 }
 
 impl Drop for Place {
@@ -129,4 +144,25 @@ pub(crate) async fn open(
 
     let opened = Opened::new(role, Source(place.connection.key()), rest);
     Outcome::Session(Box::new((opened, pending.into_transport())), Some(place))
+}
+
+/// Waits until the host's router has sent the response, and has released the connection.
+pub(crate) async fn open_upgraded(
+    place: Place,
+    role: Role,
+    sleeper: Sleeper,
+    upgraded: impl Future<Output = io::Result<BoxedStream>>,
+) -> Outcome {
+    let stream = match sleeper.within(HANDSHAKE_TIMEOUT, upgraded).await {
+        Some(Ok(stream)) => stream,
+        Some(Err(error)) => {
+            tracing::warn!("the router has not upgraded a connection: {error}");
+            return Outcome::Closed;
+        }
+        None => return Outcome::Closed,
+    };
+
+    let opened = Opened::new(role, Source(place.connection.key()), Vec::new());
+    let transport = Transport::accepted(Tls::None, Woken::new(stream));
+    Outcome::Session(Box::new((opened, transport)), Some(place))
 }

@@ -3,13 +3,12 @@
 mod history;
 mod host;
 
-use std::cell::Cell;
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
 use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 use std::{fmt, io, mem};
@@ -31,13 +30,14 @@ use mles_connection::outbound::SessionLimits;
 use mles_connection::transport::Transport;
 use mles_connection::woken::Woken;
 use mles_sansio::history::GeneralLoss;
-use mles_sansio::{Config, ConnId, Event, Input, Node, Now, Output, Seed, control};
+use mles_sansio::{Config, ConnId, Event, Input, Node, Now, Output, Role, Seed, control};
 
 use crate::accept::{self, Entrance, Place};
 use crate::dial::{self, Dialer};
+use crate::handle::Call;
 use crate::timer::{Sleeper, Timer};
 use crate::wake::{Owner, Ready};
-use crate::{Error, Limits};
+use crate::{Error, Handle, Limits};
 
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send {}
 
@@ -45,12 +45,14 @@ impl<S: AsyncRead + AsyncWrite + Send> Stream for S {}
 
 pub(crate) type BoxedStream = Pin<Box<dyn Stream>>;
 
-/// How the handshakes of a connection, or the host's decision about it, have ended.
+/// How the handshakes of a connection, or a future of the host, have ended.
 pub(crate) enum Outcome {
     /// An accepted session has a place within the limits.
     Session(Box<(Opened, Transport<Woken<BoxedStream>>)>, Option<Place>),
     DialFailed(Event),
     Decided(control::Input),
+    Stored,
+    NotStored,
     Closed,
 }
 
@@ -67,10 +69,13 @@ pub struct Endpoint {
     dialer: Dialer,
     dial_count: u64,
     max_message: usize,
-    decide: Option<host::Decide>,
+    host: host::Host,
+    store: Option<history::Store>,
+    handle: Handle,
+    calls: mpsc::Receiver<Call>,
     /// The latest restart at which messages may have been lost.
     general_loss: Option<GeneralLoss>,
-    /// The handshakes and the host's decisions that are under way. Each keeps its waker, because
+    /// The handshakes and the host's futures that are under way. Each keeps its waker, because
     /// some executors wake a task again whenever its waker has changed.
     openings: HashMap<Owner, (Waker, Boxed<Outcome>)>,
     connections: Connections<Woken<BoxedStream>>,
@@ -118,10 +123,18 @@ impl Endpoint {
         config.archive.get_or_insert_default();
         let has_peering = config.peering.open || config.peering.key.is_some();
         let health = Health::new(has_peering).describing(&config);
-        let entrance = Entrance {
+        let entrance = Arc::new(Entrance {
             keeps_requests: config.host_admits,
             admission: Admission::new(limits.for_admission(), 1, Health::default()),
             health: Mutex::new(health.with_max_message(limits.max_message).without_page()),
+        });
+
+        let ready = Arc::<Ready>::default();
+        let (sender, calls) = mpsc::channel();
+        let handle = Handle {
+            entrance: entrance.clone(),
+            calls: sender,
+            waker: ready.waker(Owner::Calls),
         };
 
         let session_limits = SessionLimits {
@@ -137,18 +150,21 @@ impl Endpoint {
             clock: Clock::new(),
             has_peering,
             has_rules: false,
-            entrance: Arc::new(entrance),
+            entrance,
             dialer,
             dial_count: 0,
             max_message: limits.max_message,
-            decide: None,
+            host: host::Host::default(),
+            store: None,
+            handle,
+            calls,
             general_loss: None,
             openings: HashMap::new(),
             connections,
             places: HashMap::new(),
             timer: sleeper.timer(),
             sleeper,
-            ready: Arc::default(),
+            ready,
             buffers: Buffers::default(),
             outputs: VecDeque::new(),
             must_yield: false,
@@ -165,21 +181,38 @@ impl Endpoint {
         client: IpAddr,
         handshake: impl Future<Output = io::Result<S>> + Send + 'static,
     ) {
-        let Ok((connection, evicted)) = self.entrance.admission.admit(client) else {
+        let Some((place, evicted)) = Place::admit(&self.entrance, client) else {
             return;
         };
         if let Some(id) = evicted {
-            self.openings.remove(&Owner::Accepted(id));
+            self.evict(id);
         }
 
-        let place = Place {
-            entrance: self.entrance.clone(),
-            connection,
-            address: client,
-            request: Cell::default(),
-        };
+        let owner = Owner::Accepted(place.connection.id);
         let opening = accept::open(place, self.sleeper.clone(), boxed_stream(handshake));
-        self.begin(Owner::Accepted(connection.id), opening.boxed());
+        self.begin(owner, opening.boxed());
+    }
+
+    /// Returns a handle for your router and for other tasks.
+    #[must_use]
+    pub fn handle(&self) -> Handle {
+        self.handle.clone()
+    }
+
+    /// Drops a connection in its handshakes, to make room for a newer one.
+    pub(crate) fn evict(&mut self, id: u64) {
+        self.openings.remove(&Owner::Accepted(id));
+    }
+
+    pub(crate) fn accept_upgraded(
+        &mut self,
+        place: Place,
+        role: Role,
+        stream: impl Future<Output = io::Result<BoxedStream>> + Send + 'static,
+    ) {
+        let owner = Owner::Accepted(place.connection.id);
+        let opening = accept::open_upgraded(place, role, self.sleeper.clone(), stream);
+        self.begin(owner, opening.boxed());
     }
 
     /// Lets the endpoint dial other servers: the `peers`, and those in `config.bridges`.
@@ -216,7 +249,7 @@ impl Endpoint {
         Ok(())
     }
 
-    /// Passes an input to the node, such as `Input::SetRules`, `history::Input::Erase` or
+    /// Passes an input to the node, such as `Input::SetRules` or
     /// `Event::Shutdown`. If it has an answer, [`next`](Self::next) returns that.
     ///
     /// Don't pass events of connections, dials or timers: the endpoint reports those. It also adds
@@ -237,7 +270,7 @@ impl Endpoint {
             let admission = &self.entrance.admission;
             admission.stopping.store(true, Ordering::Relaxed);
             self.openings
-                .retain(|owner, _| matches!(owner, Owner::Accepted(_)));
+                .retain(|owner, _| matches!(owner, Owner::Accepted(_) | Owner::Store));
         }
 
         self.step(self.clock.now(), input);
@@ -248,9 +281,9 @@ impl Endpoint {
     ///
     /// | output | meaning |
     /// |---|---|
-    /// | `Output::Notice` | a line for your log, such as `Notice::Joined` or `Notice::Left` |
-    /// | `Output::Message` | a message, if `config.report_messages` is set |
-    /// | `Output::History(Deleted)` | a deletion: remove the messages from your own records, and [`save`](Self::save) |
+    /// | `Output::Notice` | a line for your log, such as `Notice::Joined { conn, uid, channel }` or `Notice::Left` with the same fields |
+    /// | `Output::Message { channel, entry }` | a message, if `config.report_messages` is set |
+    /// | `Output::History(Deleted)` | a deletion: if you have copied the messages, remove your copies |
     ///
     /// You may ignore every output. The endpoint executes those for connections and dials itself.
     ///
@@ -281,7 +314,7 @@ impl Endpoint {
         }
 
         match self.outputs.pop_front() {
-            None if !self.has_stopped() => Poll::Pending,
+            None if !self.has_stopped() || !self.is_stored() => Poll::Pending,
             output => Poll::Ready(output),
         }
     }
@@ -302,7 +335,12 @@ impl Endpoint {
         for owner in buffers.woken.drain(..) {
             match owner {
                 Owner::Session(slot) => self.connections.notify(slot, |_| {}),
-                Owner::Accepted(_) | Owner::Dialed(_) | Owner::Undecided(_) => {
+                Owner::Calls => {
+                    while let Ok(call) = self.calls.try_recv() {
+                        call(self);
+                    }
+                }
+                Owner::Accepted(_) | Owner::Dialed(_) | Owner::Undecided(_) | Owner::Store => {
                     self.poll_opening(owner)
                 }
             }
@@ -319,7 +357,8 @@ impl Endpoint {
         self.connections.take(&mut buffers.batch);
         let now = self.clock.now();
         for event in buffers.batch.events.drain(..) {
-            self.step(now, event.into());
+            let input = self.filtered(event);
+            self.step(now, input);
         }
 
         // Outputs of this iteration must be written before timers that became due in it (J3.5).
@@ -335,6 +374,7 @@ impl Endpoint {
             lock(&self.entrance.health).update(&self.node.stats());
         }
 
+        self.store_next(cx);
         if self.is_timer_due(cx) || self.connections.has_work() {
             cx.waker().wake_by_ref();
         }
@@ -375,7 +415,8 @@ impl Endpoint {
             }
             Outcome::DialFailed(event) => self.connections.report(event),
             Outcome::Decided(answer) => self.step(self.clock.now(), answer.into()),
-            Outcome::Closed => {}
+            Outcome::NotStored => self.replace_stored(),
+            Outcome::Stored | Outcome::Closed => {}
         }
     }
 
@@ -411,7 +452,10 @@ impl Endpoint {
                 Output::DialBridge { bridge, dial } => {
                     dials.push(self.dialer.dial_bridge(bridge, dial));
                 }
-                _ => self.outputs.push_back(output),
+                _ => match &mut self.store {
+                    Some(store) => self.outputs.extend(store.journal.take(output)),
+                    None => self.outputs.push_back(output),
+                },
             }
         }
 

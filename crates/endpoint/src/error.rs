@@ -2,7 +2,7 @@
 
 use std::{fmt, io};
 
-/// Why a call of an [`Endpoint`](crate::Endpoint) has failed. The call has changed nothing.
+/// Why a call of an [`Endpoint`](crate::Endpoint) has failed.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
@@ -14,8 +14,12 @@ pub enum Error {
     NoPeerKey,
     /// With `config.peering.open`, anybody could join as a peer, without the host's decision.
     OpenPeering,
-    /// The bytes are not the complete result of [`Endpoint::save`](crate::Endpoint::save).
+    /// The bytes of a history are incomplete or changed, or from a later version.
     DamagedHistory,
+    /// Your function has failed to store the history. The text is that of its error.
+    NotStored(String),
+    /// The session has ended, or is about to be closed because it reads too slowly.
+    NoSession,
     /// A uid or a channel's name is empty or contains U+0000, or both exceed a header's 4,096 bytes.
     InvalidName,
     /// A message exceeds [`Limits::max_message`](crate::Limits::max_message), or a text is not UTF-8.
@@ -37,6 +41,8 @@ impl fmt::Display for Error {
             Self::InvalidMessage => {
                 f.write_str("the message is too large, or its text is not UTF-8")
             }
+            Self::NotStored(why) => write!(f, "cannot store the history: {why}"),
+            Self::NoSession => f.write_str("the session has ended"),
             Self::ShuttingDown => f.write_str("the endpoint is shutting down"),
             Self::DamagedHistory => {
                 f.write_str("the saved history is damaged, or has an unknown format")

@@ -1,11 +1,11 @@
-//! What the host knows when it decides about a client.
+//! What the host knows when it decides about a client or a message.
 
 use std::net::IpAddr;
 
-use http::header::{COOKIE, HOST, ORIGIN};
+use http::header::{AUTHORIZATION, COOKIE, HOST, ORIGIN};
 use http::{HeaderName, HeaderValue, Request};
 use mles_connection::http::Head;
-use mles_sansio::{ConnId, Name};
+use mles_sansio::{ConnId, Frame, Name};
 
 /// A client that asks to join a channel. See
 /// [`Endpoint::with_admission`](crate::Endpoint::with_admission).
@@ -18,39 +18,58 @@ pub struct Join {
     pub uid: Name,
     /// The channel.
     pub channel: Name,
-    /// The address that you have passed to [`Endpoint::accept`](crate::Endpoint::accept).
+    /// The address that you have passed to [`Endpoint::accept`](crate::Endpoint::accept) or
+    /// [`Handle::upgrade`](crate::Handle::upgrade).
     pub address: IpAddr,
     /// The request that has opened the WebSocket, with its path, query and headers.
     pub request: Request<()>,
 }
 
+/// A message of a client, before anybody gets it. See [`Endpoint::filter`](crate::Endpoint::filter).
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Message<'a> {
+    /// The session, as in [`Join::conn`].
+    pub conn: ConnId,
+    /// The sender.
+    pub uid: &'a str,
+    /// The channel.
+    pub channel: &'a str,
+    /// The message. `frame.payload` has its bytes, and `frame.kind` tells whether it is a text.
+    pub frame: &'a Frame,
+}
+
 impl Join {
-    /// The value of a cookie, unless a page of another origin has opened the WebSocket.
-    ///
-    /// Browsers also send your cookies for such a page, which could then act as your user. The
-    /// header `Origin` must therefore be missing, or be `https://` with the host and port of
-    /// `Host`. On `localhost`, `http://` counts too. A reverse proxy has to pass `Host` on unchanged.
+    /// The value of a cookie. The endpoint has already refused the cookies of
+    /// [other origins](crate::Endpoint::allow_origins).
     #[must_use]
     pub fn cookie(&self, name: &str) -> Option<&str> {
-        let headers = self.request.headers();
-        let host = headers.get(HOST)?.to_str().ok()?;
-        let is_local = mles_connection::http::is_loopback(host);
-        let is_own = |origin: &HeaderValue| {
-            let origin = origin.as_bytes();
-            let plain = origin.strip_prefix(b"http://").filter(|_| is_local);
-            let authority = origin.strip_prefix(b"https://").or(plain);
-            authority.is_some_and(|authority| authority.eq_ignore_ascii_case(host.as_bytes()))
-        };
-        if !headers.get_all(ORIGIN).iter().all(is_own) {
-            return None;
-        }
-
-        let lines = headers.get_all(COOKIE).into_iter();
+        let lines = self.request.headers().get_all(COOKIE).into_iter();
         let cookies = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
         cookies
             .filter_map(|cookie| str::from_utf8(cookie).ok()?.trim().split_once('='))
             .find_map(|(key, value)| (key == name).then_some(value))
     }
+}
+
+/// The origins other than the server's own for which a browser has added its user's credentials to a request.
+pub(crate) fn foreign_origins(request: &Request<()>) -> impl Iterator<Item = &str> {
+    let headers = request.headers();
+    let has_credentials = headers.contains_key(COOKIE) || headers.contains_key(AUTHORIZATION);
+
+    let host = headers.get(HOST).and_then(|host| host.to_str().ok());
+    let is_local = host.is_some_and(mles_connection::http::is_loopback);
+    let is_own = move |origin: &str| {
+        let plain = origin.strip_prefix("http://").filter(|_| is_local);
+        let authority = origin.strip_prefix("https://").or(plain);
+        authority
+            .zip(host)
+            .is_some_and(|(authority, host)| authority.eq_ignore_ascii_case(host))
+    };
+
+    let origins = headers.get_all(ORIGIN).into_iter();
+    let origins = origins.map(|origin| origin.to_str().unwrap_or("null"));
+    origins.filter(move |origin| has_credentials && !is_own(origin))
 }
 
 /// `None` if the head contains something that the crate `http` does not accept.

@@ -1,6 +1,6 @@
 //! A Mles server on your own streams and executor.
 //!
-//! Your program provides sockets, TLS and a timer. An [`Endpoint`] does the rest with the code of
+//! Your program provides a route or sockets, TLS and a timer. An [`Endpoint`] does the rest with the code of
 //! the server `mles`: limits, the HTTP upgrade, WebSocket frames, outboxes and the protocol. It
 //! opens no socket, and starts no task or thread.
 //!
@@ -8,17 +8,21 @@
 //! whole server with `runtime_smol::host::Server`. That server links SQLite through rusqlite, so it
 //! cannot be built beside a crate that links another version of SQLite.
 //!
-//! # A server for your own users
+//! # A route in your application
 //!
-//! This server admits users by a cookie, greets them, and logs their messages. It listens behind a
-//! proxy that handles TLS, and needs these dependencies:
+//! The crate is not published on crates.io, so add it from a checkout of the repository. These commands
+//! assume that the checkout is in `~/mles`, and also add what the example needs:
 //!
-//! ```toml
-//! mles-endpoint = "0.7"
-//! mles-sansio = "0.7"
-//! tokio = { version = "1", features = ["macros", "net", "rt", "time"] }
-//! tokio-util = { version = "0.7", features = ["compat"] }
+//! ```sh
+//! cargo add mles-endpoint --path ~/mles/crates/endpoint
+//! cargo add axum hyper hyper-util tokio tokio-util rcgen getrandom tracing-subscriber \
+//!     --features hyper-util/tokio,tokio/full,tokio-util/compat
+//! cargo add axum-server --features tls-rustls-ring
 //! ```
+//!
+//! The example is an axum application with a login. It greets its users, filters their messages, and
+//! keeps the history in a file. One task runs the endpoint, and the route `/chat` passes connections to
+//! that task.
 //!
 //! ```ignore
 #![doc = include_str!("../examples/with_users.rs")]
@@ -26,8 +30,13 @@
 //!
 //! Without users of your own, call [`Endpoint::new`] instead of [`Endpoint::with_admission`].
 //!
-//! # TLS and peers
+//! Our commands and libraries require TLS, even on loopback. If a proxy handles TLS, use `axum::serve`,
+//! and pass the client's real address to [`Handle::upgrade`]. Otherwise all clients share
+//! [`Limits::per_ip_limit`].
 //!
+//! # Your own sockets, TLS and peers
+//!
+//! Without a router, pass each socket to the endpoint.
 //! The handshake that you pass to [`Endpoint::accept`] can include TLS, and [`Endpoint::connect`]
 //! takes a function that dials. This example uses `smol`, and `futures-rustls` with only the
 //! features `ring` and `tls12`:
@@ -100,24 +109,33 @@
 //! | to do this | use |
 //! |---|---|
 //! | decide who joins | [`Endpoint::with_admission`], and [`Endpoint::revoke`] to end a session |
+//! | let pages of other origins use your login | [`Endpoint::allow_origins`] |
+//! | refuse a message | [`Endpoint::filter`] |
 //! | read the messages of all channels that have members here | `config.report_messages`, and `Output::Message` from [`Endpoint::next`] |
 //! | require a key from clients | `Config::key` |
 //! | give keys permissions | [`Endpoint::input`] with `Input::SetRules` |
 //! | accept peers | `config.peering.key`, which must be the same on all peers |
 //! | dial peers or bridges | [`Endpoint::connect`] |
-//! | keep the history across a restart | [`Endpoint::save`] and [`Endpoint::restore`] |
+//! | keep the history across a restart | [`Endpoint::keep_history`] |
 //! | publish from your own program | [`Endpoint::publish`] |
-//! | delete messages, on peers too | [`Endpoint::input`] with `history::Input::Erase` |
+//! | send to one session | [`Endpoint::send`] |
+//! | delete a message, on peers too | [`Endpoint::delete`] |
+//! | do any of this from another task | [`Handle::call`] |
 //! | stop | [`Endpoint::input`] with `Event::Shutdown`, then [`Endpoint::next`] until it returns `None` |
 //!
-//! Refused connections are logged with the crate `tracing`.
+//! Refused connections and the errors of your functions are logged with the crate `tracing`, so install
+//! a subscriber. The types of the protocol core are in [`mles_sansio`], which this crate exports.
 
 mod accept;
 mod dial;
 mod endpoint;
 mod error;
+mod handle;
 mod join;
+mod journal;
 mod limits;
+mod refusal;
+mod routed;
 mod saved;
 mod timer;
 mod wake;
@@ -125,5 +143,13 @@ mod wake;
 pub use accept::expect_tls;
 pub use endpoint::Endpoint;
 pub use error::Error;
-pub use join::Join;
+pub use handle::Handle;
+pub use join::{Join, Message};
+pub use journal::Change;
 pub use limits::Limits;
+pub use mles_sansio;
+#[doc(inline)]
+pub use mles_sansio::{
+    Config, ConnId, Entry, EntryId, Event, Frame, Kind, Name, Notice, Output, access::Rights,
+};
+pub use refusal::Refusal;

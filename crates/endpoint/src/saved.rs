@@ -1,17 +1,21 @@
 //! The format of a saved history.
 //!
-//! [`MAGIC`] is followed by items, and then by the CRC-32 of all earlier bytes. Numbers are
-//! big-endian. A *string* is its length in 8 bytes, and then its content. An item begins with a
-//! letter:
+//! [`MAGIC`] is followed by blocks. The first block is a whole history, and each later one was appended.
+//! A block consists of the length of its items in 8 bytes, the CRC-32 of those 8 bytes, the items, and the
+//! CRC-32 of the items.
+//!
+//! Numbers are big-endian. A *string* is its length in 8 bytes, and then its content. An item begins
+//! with a letter:
 //!
 //! | letter | item | fields |
 //! |---|---|---|
 //! | `d` | deletion | its JSON, as a string |
 //! | `r` | record | see below |
 //! | `t` | the date of the previous record, if it differs from the time stamp | 8 bytes |
+//! | `x` | expiry of the earlier records of a channel | the channel as a string |
 //! | `l` | loss | origin (16 bytes), sequence number and time stamp (8 each), channel as a string |
 //! | `g` | loss of all channels | the same without the channel |
-//! | `f` | the run has ended, so no message follows | none |
+//! | `f` | the run has ended, so no message follows unless another block does | none |
 //!
 //! A record has these fields:
 //!
@@ -23,15 +27,21 @@
 //! | 1 for text, 2 for binary | 1 |
 //! | channel, uid, payload | a string each |
 //!
-//! Version 1 contains only records, without letters.
+//! A block with `f` lists all losses, and so replaces those of earlier blocks.
+//!
+//! Versions 1 and 2 have no blocks: the items are followed by the CRC-32 of all earlier bytes. Version 1
+//! contains only records, without letters.
 
+use std::collections::HashMap;
 use std::num::NonZeroU64;
 
 use mles_sansio::history::{Deletion, GeneralLoss, Loss};
 use mles_sansio::{Entry, Frame, Kind, Name, Node, NodeId, Record, Sent};
 
 const MAGIC_1: &[u8] = b"mles-endpoint history 1\n";
-const MAGIC: &[u8] = b"mles-endpoint history 2\n";
+const MAGIC_2: &[u8] = b"mles-endpoint history 2\n";
+const MAGIC: &[u8] = b"mles-endpoint history 3\n";
+const BLOCK_HEADER: usize = 12;
 const TEXT: u8 = 1;
 const BINARY: u8 = 2;
 
@@ -42,68 +52,158 @@ pub(crate) struct Saved {
     pub(crate) losses: Vec<Loss>,
     pub(crate) general_loss: Option<GeneralLoss>,
     pub(crate) is_final: bool,
+    /// Whether it has the current version, so that blocks can follow.
+    pub(crate) has_blocks: bool,
+    /// For each expired channel, the number of all records at its last expiry.
+    expiries: HashMap<Name, usize>,
 }
 
 pub(crate) fn encode(node: &Node, general_loss: Option<GeneralLoss>, is_final: bool) -> Vec<u8> {
-    let mut writer = Writer(MAGIC.to_vec());
+    let mut items = Items::default();
     for deletion in node.deletions() {
-        writer.0.push(b'd');
-        writer.string(deletion.to_string().as_bytes());
+        items.deletion(deletion);
     }
     for (_, channel, record) in node.records_after(None) {
-        writer.record(channel, record);
+        items.record(channel, record);
     }
-    let general_origin = general_loss.map(|loss| loss.origin);
-    for loss in node.losses().filter(|it| Some(it.origin) != general_origin) {
-        writer.place(b'l', loss.origin, loss.seq, loss.ts);
-        writer.string(loss.channel.as_bytes());
-    }
-    if let Some(loss) = general_loss {
-        writer.place(b'g', loss.origin, loss.number, loss.ts);
-    }
+    items.end(node, general_loss, is_final);
 
-    let Writer(mut bytes) = writer;
-    bytes.extend(is_final.then_some(b'f'));
-    bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
+    let mut bytes = items.into_block();
+    bytes.splice(..0, MAGIC.iter().copied());
     bytes
 }
 
-/// Returns `None` if anything is wrong.
+/// Returns `None` if anything is wrong, except for an incomplete last append.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Saved> {
-    let (content, checksum) = bytes.split_last_chunk()?;
-    if crc32fast::hash(content) != u32::from_be_bytes(*checksum) {
-        return None;
+    let mut saved = Saved::default();
+    let Some(blocks) = bytes.strip_prefix(MAGIC) else {
+        let content = checked(bytes)?;
+        match content.strip_prefix(MAGIC_2) {
+            Some(items) => saved.read(items, true)?,
+            None => saved.read(content.strip_prefix(MAGIC_1)?, false)?,
+        }
+        return Some(saved);
+    };
+
+    let mut reader = Reader(blocks);
+    saved.read(reader.block()?, true)?;
+    while !reader.0.is_empty() {
+        saved.is_final = false;
+        if is_cut_off(reader.0) {
+            break;
+        }
+        saved.read(reader.block()?, true)?;
     }
 
-    let has_letters = content.starts_with(MAGIC);
-    let mut reader = Reader(content.strip_prefix(if has_letters { MAGIC } else { MAGIC_1 })?);
-    let mut saved = Saved::default();
-    while !reader.0.is_empty() {
-        let [letter] = if has_letters { reader.array()? } else { *b"r" };
-        match letter {
-            b'd' => saved.deletions.push(Deletion::parse(reader.text()?)?),
-            b'r' => saved.records.push(reader.record()?),
-            b't' => saved.records.last_mut()?.1.other_date = NonZeroU64::new(reader.number()?),
-            b'l' => {
-                let (origin, seq, ts) = reader.place()?;
-                let channel = reader.text()?.into();
-                saved.losses.push(Loss::new(channel, origin, seq, ts));
-            }
-            b'g' => {
-                let (origin, number, ts) = reader.place()?;
-                saved.general_loss = Some(GeneralLoss { origin, number, ts });
-            }
-            b'f' => saved.is_final = true,
-            _ => return None,
-        }
-    }
+    let mut indexes = 0..;
+    let expiries = &saved.expiries;
+    saved
+        .records
+        .retain(|(channel, _)| indexes.next() >= expiries.get(channel).copied());
+    saved.has_blocks = true;
     Some(saved)
 }
 
-struct Writer(Vec<u8>);
+/// The bytes before a final CRC-32, if that is right.
+fn checked(bytes: &[u8]) -> Option<&[u8]> {
+    let (content, checksum) = bytes.split_last_chunk()?;
+    (crc32fast::hash(content) == u32::from_be_bytes(*checksum)).then_some(content)
+}
 
-impl Writer {
-    fn record(&mut self, channel: &str, record: &Record) {
+/// Whether these bytes are the beginning of a block, or the zeros that a power cut can leave in its place.
+fn is_cut_off(rest: &[u8]) -> bool {
+    let mut reader = Reader(rest);
+    let is_short = reader
+        .block_length()
+        .is_some_and(|length| reader.0.len() < length);
+    is_short || rest.len() < BLOCK_HEADER || rest.iter().all(|byte| *byte == 0)
+}
+
+impl Saved {
+    fn read(&mut self, items: &[u8], has_letters: bool) -> Option<()> {
+        let mut reader = Reader(items);
+        let earlier_losses = self.losses.len();
+        while !reader.0.is_empty() {
+            let [letter] = if has_letters { reader.array()? } else { *b"r" };
+            match letter {
+                b'd' => self.deletions.push(Deletion::parse(reader.text()?)?),
+                b'r' => self.records.push(reader.record()?),
+                b't' => self.records.last_mut()?.1.other_date = NonZeroU64::new(reader.number()?),
+                b'x' => {
+                    _ = self
+                        .expiries
+                        .insert(reader.text()?.into(), self.records.len())
+                }
+                b'l' => {
+                    let (origin, seq, ts) = reader.place()?;
+                    let channel = reader.text()?.into();
+                    self.losses.push(Loss::new(channel, origin, seq, ts));
+                }
+                b'g' => {
+                    let (origin, number, ts) = reader.place()?;
+                    self.general_loss = Some(GeneralLoss { origin, number, ts });
+                }
+                b'f' => self.is_final = true,
+                _ => return None,
+            }
+        }
+
+        if self.is_final {
+            self.losses.drain(..earlier_losses);
+        }
+        Some(())
+    }
+}
+
+/// The content of a block.
+#[derive(Default)]
+pub(crate) struct Items(Vec<u8>);
+
+impl Items {
+    pub(crate) fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn into_block(self) -> Vec<u8> {
+        let Self(mut bytes) = self;
+        let length = (bytes.len() as u64).to_be_bytes();
+        bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
+        bytes.splice(
+            ..0,
+            length
+                .into_iter()
+                .chain(crc32fast::hash(&length).to_be_bytes()),
+        );
+        bytes
+    }
+
+    pub(crate) fn deletion(&mut self, deletion: &Deletion) {
+        self.0.push(b'd');
+        self.string(deletion.to_string().as_bytes());
+    }
+
+    pub(crate) fn expiry(&mut self, channel: &str) {
+        self.0.push(b'x');
+        self.string(channel.as_bytes());
+    }
+
+    /// Adds all losses, and the mark of a run that has ended.
+    pub(crate) fn end(&mut self, node: &Node, general_loss: Option<GeneralLoss>, is_final: bool) {
+        let general_origin = general_loss.map(|loss| loss.origin);
+        for loss in node
+            .losses()
+            .filter(|loss| Some(loss.origin) != general_origin)
+        {
+            self.place(b'l', loss.origin, loss.seq, loss.ts);
+            self.string(loss.channel.as_bytes());
+        }
+        if let Some(loss) = general_loss {
+            self.place(b'g', loss.origin, loss.number, loss.ts);
+        }
+        self.0.extend(is_final.then_some(b'f'));
+    }
+
+    pub(crate) fn record(&mut self, channel: &str, record: &Record) {
         self.place(b'r', record.origin, record.seq, record.ts);
         let sent = record.sent.map(|sent| (sent.sender, sent.number.get()));
         let (sender, number) = sent.unwrap_or_default();
@@ -138,6 +238,18 @@ impl Writer {
 struct Reader<'a>(&'a [u8]);
 
 impl<'a> Reader<'a> {
+    /// Returns the items of the next block.
+    fn block(&mut self) -> Option<&'a [u8]> {
+        let length = self.block_length()?;
+        checked(self.0.split_off(..length)?)
+    }
+
+    /// Reads the header of a block, and returns the length of the rest.
+    fn block_length(&mut self) -> Option<usize> {
+        let length = Reader(checked(self.0.split_off(..BLOCK_HEADER)?)?).number()?;
+        usize::try_from(length).ok()?.checked_add(4)
+    }
+
     fn record(&mut self) -> Option<(Name, Record)> {
         let (origin, seq, ts) = self.place()?;
         let (sender, number) = (self.number()?, self.number()?);

@@ -6,7 +6,7 @@ use std::task::{Wake, Waker};
 use mles_common::io::thread::lock;
 use mles_sansio::ConnId;
 
-/// The connection that a waker belongs to.
+/// What a waker belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Owner {
     /// An accepted connection in its handshakes, with its id from the admission.
@@ -17,6 +17,10 @@ pub(crate) enum Owner {
     Undecided(ConnId),
     /// A session, with its slot.
     Session(usize),
+    /// The calls of the handles.
+    Calls,
+    /// The host's write of a change of the history.
+    Store,
 }
 
 /// The connections that were woken since the last iteration.

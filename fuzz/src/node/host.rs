@@ -53,7 +53,7 @@ impl HostStep {
             Self::Admit(conn, Permissions(rights)) => {
                 runtime.handle(control::Input::Admit(id(conn), rights));
             }
-            Self::Refuse(conn) => runtime.handle(control::Input::Refuse(id(conn))),
+            Self::Refuse(conn) => runtime.handle(control::Input::Refuse(id(conn), "no".into())),
             Self::Lose(seconds) => {
                 runtime.handle(history::Input::GeneralLoss(GeneralLoss {
                     origin: NodeId(u128::MAX),

@@ -148,13 +148,13 @@ impl CloseReason {
 
     /// The text for the close frame, at most 123 bytes (X1.1, A4.4).
     #[must_use]
-    pub const fn reason(&self) -> &'static str {
+    pub fn reason(&self) -> &str {
         match self {
             Self::Answer => "",
             Self::Unneeded => "not needed any more",
             Self::Restarting => "server is restarting: reconnect",
             Self::Violation(violation) => violation.reason(),
-            Self::Denied(refusal) => refusal.denial.reason(),
+            Self::Denied(refusal) => refusal.text.as_deref().unwrap_or(refusal.denial.reason()),
         }
     }
 }

@@ -53,6 +53,7 @@ impl BridgedChannel {
             key: cx.config.key.clone(),
             patient: true,
             keep_alive: true,
+            skip_rejected: true,
             queue_messages: QUEUE_MESSAGES,
             queue_bytes: QUEUE_BYTES,
             remember: REMEMBERED_FRAMES,

@@ -40,9 +40,9 @@ impl Bridges {
                 ClientOutput::Send { frame, .. } => frames.push(frame),
                 ClientOutput::Ping { .. } => pings = true,
                 ClientOutput::Deliver { delivery, .. } => self.receive(cx, key, delivery),
-                ClientOutput::Refused { .. } | ClientOutput::Skipped { .. } => {
-                    cx.out.stats.bridge_dropped += 1
-                }
+                ClientOutput::Refused { .. }
+                | ClientOutput::Skipped { .. }
+                | ClientOutput::Rejected { .. } => cx.out.stats.bridge_dropped += 1,
                 ClientOutput::Notice(notice) => self.handle_client_notice(cx, key, notice),
                 ClientOutput::Drop { conn } => {
                     let open = self.channel_mut(key).and_then(|it| it.conn);

@@ -65,6 +65,9 @@ pub struct ClientConfig {
     /// [Skip](super::ClientOutput::Skipped) messages that are too big for the server (1009),
     /// instead of ending.
     pub skip_too_big: bool,
+    /// Continue after the server has [rejected](super::ClientOutput::Rejected) a message (E5.3).
+    /// Otherwise such a server ends the client with code 4001.
+    pub skip_rejected: bool,
     /// Keep the messages that a server with entries has accepted in the last 10 s. If the
     /// connection ends without a close frame, the server may have crashed before it stored them, so
     /// the client sends those that the next server lacks. They take up to
@@ -113,6 +116,7 @@ impl ClientConfig {
             keep_alive: false,
             rename_if_taken: false,
             skip_too_big: false,
+            skip_rejected: false,
             resend_after_crash: false,
             await_stored: false,
             history: None,

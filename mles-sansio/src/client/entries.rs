@@ -6,8 +6,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::Advance;
 use super::history::History;
+use super::{Advance, ClientConfig};
 use crate::api::{EntryId, Frame, Seed, Sent};
 use crate::wire::envelope::Envelope;
 use crate::wire::header::{self, HEADER_MAX};
@@ -62,22 +62,20 @@ impl Entries {
         first: u64,
         is_rejoin: bool,
         history: &History,
-        asks_for_reports: bool,
+        config: &ClientConfig,
     ) -> Option<Frame> {
         let (token, sent) = (&self.token, self.count_before(first));
         let mut members = format!(r#""entries":"{token}","sent":{sent}"#);
-        let stored = if asks_for_reports {
-            r#","stored":true"#
-        } else {
-            ""
-        }; // V7.1
+        let stored = config.await_stored.then_some(r#","stored":true"#); // V7.1
+        let refusals = config.skip_rejected.then_some(r#","refusals":true"#); // E5.1
+        let wishes = String::from_iter(stored.into_iter().chain(refusals));
         if !self.has_all_ids {
             // The comparison needs the whole replay.
             (self.reached, self.sent) = Default::default();
         } else if is_rejoin {
             // A raised `start` may have more digits.
             let digits = self.reached.start.map_or(0, |_| DIGITS_MAX);
-            let fields = history.fields(&self.reached, true).len() + stored.len() + digits;
+            let fields = history.fields(&self.reached, true).len() + wishes.len() + digits;
             let used = header.payload.len() + members.len() + r#",,"since":"""#.len() + fields;
             let (since, left_out) = self.reached.since(HEADER_MAX.saturating_sub(used));
             self.reached.raise_start_past(&left_out); // V1.5
@@ -85,7 +83,7 @@ impl Entries {
             members += &format!(r#","since":"{since}""#);
         }
         let fields = history.fields(&self.reached, self.has_all_ids);
-        header::with_members(header, &format!("{members}{stored}{fields}"))
+        header::with_members(header, &format!("{members}{wishes}{fields}"))
             .or_else(|| header::with_members(header, &members))
     }
 

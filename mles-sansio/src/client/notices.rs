@@ -77,6 +77,13 @@ pub(super) fn wait(frame: &Frame) -> Option<Duration> {
     wait?.into_number().map(Duration::from_millis)
 }
 
+/// The number of a refused message, and the reason (E5.1).
+pub(super) fn refusal(frame: &Frame) -> Option<(u64, String)> {
+    let [number, reason] = fields(frame, ["refused", "reason"])?;
+    let reason = reason.and_then(Value::into_string).unwrap_or_default();
+    Some((number?.into_number()?, reason))
+}
+
 /// A report on the messages up to this number (V7.2).
 #[derive(Debug)]
 pub(super) enum StorageReport {

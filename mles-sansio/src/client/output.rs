@@ -1,6 +1,7 @@
 //! Everything that [`Client::step`](super::Client::step) asks of the runtime.
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use core::ops::Range;
 
 use super::{Advance, ClientNotice, Delivery, Refusal};
@@ -65,6 +66,15 @@ pub enum ClientOutput {
         frame: Frame,
         /// Its position among all queued messages, from 0.
         number: u64,
+    },
+    /// For the user: the server has refused a message, which has reached nobody. The client continues
+    /// without it, and the [`End`](super::End) does not change. The client emits this only with
+    /// [`skip_rejected`](super::ClientConfig::skip_rejected).
+    Rejected {
+        /// The message's position among all queued messages, from 0.
+        number: u64,
+        /// The server's words, which may contain control characters.
+        reason: String,
     },
     /// For the user: after [`Refusal::Full`], the queue is half empty again.
     Room,

@@ -29,9 +29,9 @@ impl Client {
         let header = marked_header.filter(|_| self.server_has_entries && !self.has_bad_envelopes);
         let first = self.queue.first();
         let (is_rejoin, history) = (self.was_member, &self.history);
-        let stored = self.config.await_stored;
+        let config = &self.config;
         let header =
-            header.and_then(|it| self.entries.header(it, first, is_rejoin, history, stored));
+            header.and_then(|it| self.entries.header(it, first, is_rejoin, history, config));
         if header.is_none() {
             self.expect_reports(false, 0);
             self.entries = Entries::new(&self.seed, self.next_conn, false); // E4.4
@@ -114,7 +114,9 @@ impl Client {
             (stage, _) => {
                 let conn = session.conn;
                 let is_known = stage == Stage::Entries
-                    && (self.handle_report(now, frame) || self.handle_notice(frame));
+                    && (self.handle_refusal(now, frame)
+                        || self.handle_report(now, frame)
+                        || self.handle_notice(frame));
                 if !is_known {
                     self.has_bad_envelopes = true;
                     self.emit(ClientOutput::Drop { conn });
@@ -122,6 +124,42 @@ impl Client {
                 }
             }
         }
+    }
+
+    /// Returns whether the frame is the notice of a refused message (E5.3).
+    fn handle_refusal(&mut self, now: Instant, frame: &Frame) -> bool {
+        let refusal = notices::refusal(frame).filter(|_| self.config.skip_rejected);
+        let (Some((number, reason)), State::Open(session)) = (refusal, &mut self.state) else {
+            return false;
+        };
+        let conn = session.conn;
+        let index = self.entries.index_after(number.saturating_sub(1));
+
+        // Another server has confirmed the message (E3.4). The next answer shows where to continue.
+        if !(self.queue.first()..session.next_to_write).contains(&index) {
+            self.emit(ClientOutput::Drop { conn });
+            self.handle_closed(now, Goodbye::Lost);
+            return true;
+        }
+
+        // The server drops the later messages until it gets the token.
+        session.next_to_write = index + 1;
+        session.written.clear();
+        if session.close_deadline.is_none() {
+            session.writing = true;
+            let frame = Frame::text(self.entries.token.clone());
+            self.emit(ClientOutput::Send { conn, frame });
+        }
+
+        // No later header's `sent` may fall below this number, so the client keeps no earlier message.
+        self.emit(ClientOutput::Rejected {
+            number: index,
+            reason,
+        });
+        self.confirm_proved(now, index + 1);
+        self.queue.release_kept(index + 1, now, 0);
+        self.failed_attempts = 0;
+        true
     }
 
     /// Confirms the messages before `index`, which the server is known to have accepted.

@@ -46,6 +46,11 @@ impl Node {
         self.peering.links.node(conn)
     }
 
+    /// Turns on [`Config::store_history`] in a node that exists already.
+    pub fn begin_storing(&mut self) {
+        self.cx.config.store_history = true;
+    }
+
     /// The settings of the node.
     #[must_use]
     pub fn config(&self) -> &Config {

@@ -3,6 +3,7 @@
 pub(super) mod access;
 pub(super) mod catch_up;
 pub(super) mod device;
+pub(super) mod direct;
 pub(super) mod feed;
 pub(super) mod feed_catch_up;
 pub(super) mod feed_position;
@@ -17,6 +18,7 @@ pub(super) mod pacing;
 pub(super) mod plan;
 pub(super) mod private_channels;
 pub(super) mod receipts;
+mod refusals;
 mod replay;
 pub(super) mod reports;
 pub(super) mod slowdown;

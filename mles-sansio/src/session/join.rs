@@ -23,6 +23,7 @@ impl Session {
             uid: joiner.uid.clone(),
             is_watcher: false,
             is_report: false,
+            is_rewinding: false,
             device: None,
             feed: None,
             last_heard: cx.now.mono,

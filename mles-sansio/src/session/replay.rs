@@ -90,6 +90,7 @@ impl Sessions {
             let frames = mark.into();
             cx.out.emit(Output::Send { conn, frames }); // J2.7
         }
+        self.direct.release(cx, conn);
         if session.gets_live_stubs() {
             return self.send_in_line(cx, group, Item::Join(conn));
         }

@@ -17,6 +17,10 @@ use crate::wire::push::Tag;
 #[doc(hidden)]
 pub const ENVELOPE_MAX: usize = 8 << 10;
 
+/// The SERVER of a direct message is this number, plus the bits of the node's own SERVER in the mask (E5.4).
+pub(crate) const DIRECT_SERVER: u64 = 0xdddd_dd00_0000;
+pub(crate) const DIRECT_RUN_MASK: u64 = 0xff_ffff;
+
 /// What a server says about a message (E1.4).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -208,6 +212,14 @@ pub(crate) fn receipt_with(record: &Record, accepted: u64, is_unstored: bool, mo
     Frame::text(with_common_fields(record, [rest.as_bytes()]))
 }
 
+/// The notice that the message with this number is refused (E5.1).
+pub(crate) fn refusal(number: u64, reason: &str) -> Frame {
+    let reason = json::escaped(reason);
+    Frame::text(format!(
+        "{{\"refused\":{number},\"reason\":\"{reason}\"}}\n"
+    ))
+}
+
 /// The answer to `sent` in a header (E3.2, E2.2). `more` has further fields, each after a comma.
 pub(crate) fn answer(accepted: u64, gap: bool, rights: Rights, more: &str) -> Frame {
     let mut line = format!(r#"{{"accepted":{accepted}"#);
@@ -257,11 +269,15 @@ pub(crate) struct Request {
     pub(crate) sent: Option<u64>,
     /// Whether the client asks for storage reports (V7.1).
     pub(crate) wants_reports: bool,
+    /// Whether the client handles the notice of a refused message (E5.1).
+    pub(crate) wants_refusals: bool,
 }
 
 impl Request {
-    /// From the members `entries`, `since`, `sent` and `stored`. Those of other types are ignored.
-    pub(crate) fn parse([entries, since, sent, stored]: [Option<Value<'_>>; 4]) -> Option<Self> {
+    /// From the members `entries`, `since`, `sent`, `stored` and `refusals`. Those of other types are ignored.
+    pub(crate) fn parse(
+        [entries, since, sent, stored, refusals]: [Option<Value<'_>>; 5],
+    ) -> Option<Self> {
         let token = entries?.into_string()?;
         let since = match since {
             Some(Value::Text(text)) => Some(Since::parse(text.bytes())),
@@ -275,6 +291,7 @@ impl Request {
             since,
             sent,
             wants_reports: stored == Some(Value::Bool(true)),
+            wants_refusals: refusals == Some(Value::Bool(true)),
         })
     }
 }
@@ -292,7 +309,10 @@ impl Since {
         let words = text.split(|byte| *byte == b' ');
         let mut since = Self::default();
         for id in words.filter_map(|word| EntryId::parse(core::str::from_utf8(word).ok()?)) {
-            since.first.get_or_insert(id.server);
+            // E5.4: no history has a direct message, so its id does not show where the client is.
+            if id.server & !DIRECT_RUN_MASK != DIRECT_SERVER {
+                since.first.get_or_insert(id.server);
+            }
             since.add(id);
         }
         since

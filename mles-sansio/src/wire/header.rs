@@ -114,6 +114,7 @@ impl Extensions {
             "since",
             "sent",
             "stored",
+            "refusals",
             "last",
             "start",
             "date",
@@ -127,7 +128,7 @@ impl Extensions {
             "live_stubs",
         ];
         let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
-        let [token, since, sent, stored, rest @ ..] = rest;
+        let [token, since, sent, stored, refusals, rest @ ..] = rest;
         let [
             replay @ ..,
             device,
@@ -138,7 +139,7 @@ impl Extensions {
             live_stubs,
         ] = rest;
         let (entries, watch) = (
-            Request::parse([token, since, sent, stored]),
+            Request::parse([token, since, sent, stored, refusals]),
             watch.and_then(Value::into_number),
         );
         let is_feed = feed == Some(Value::Bool(true)) && watch.is_some();

@@ -3,5 +3,6 @@
 mod checks;
 mod client;
 mod random_runs;
+mod refusals;
 mod server;
 mod users;

@@ -51,7 +51,7 @@ fn access() {
         let answer = sent_to(&actions, 1).pop().map(Frame::text);
         let got = if let Some(why) = closing(&actions, 1) {
             let denial = decisions.first().and_then(|decision| decision.denial);
-            let reason = denial.map_or(why.reason(), Denial::reason);
+            let reason = denial.map_or(why.reason(), |denial| denial.reason());
             let beginning = reason.split(':').next();
             json!({"code": why.code(), "reason": beginning.filter(|it| Denial::is_reason(it))})
         } else if let Some(Enveloped::Answer { rights, .. }) = envelope::split(&answer.unwrap()) {

@@ -95,6 +95,17 @@ class Outbox:
             message.settle(entry_id)
         return self.sent > before
 
+    def refuse(self, number: int | None, error: Exception) -> bool:
+        """Fails the next message, and writes the later ones again. Returns False if it has another number."""
+        if number != self.sent + 1 or not self._unconfirmed or not self._unconfirmed[0].is_written:
+            return False
+        self._unconfirmed.popleft().settle(error)
+        self._to_write = self._unconfirmed.copy()
+        # No later header's `sent` may fall below this number, so no earlier message is kept.
+        self._recently_confirmed.clear()
+        self.sent, self._kept_size = self.sent + 1, 0
+        return True
+
     def settle_without_ids(self) -> None:
         """Reports the accepted messages whose receipts will not arrive."""
         for message in self._without_id.values():

@@ -44,7 +44,7 @@ _INTERRUPTIONS = {
     1012: "the server is restarting",
     _NAME_IN_USE: "the name is still in use on this channel",
     4003: "the server has waited too long for the client",
-    4004: "the server is full, or its operator has blocked the client for a while",
+    4004: "the server is full, cannot check the client now, or its operator has blocked the client for a while",
     4005: "the server has heard nothing from the client for too long",
     4008: "the client could not keep up with the channel",
 }
@@ -72,6 +72,8 @@ class _Session:
     is_gap_suspected: bool = False
     has_progress: bool = False
     is_skipping: bool = False
+    owes_token: bool = False
+    """Whether the server waits for the token, after it has refused a message (E5.2)."""
 
 
 class Protocol:
@@ -207,7 +209,7 @@ class Protocol:
         if isinstance(data, str):
             data.encode()  # An unpaired surrogate must fail here, and not on every connection.
         if not self.can_write:
-            raise Refused("this key may only read")
+            raise Refused(f"this {'key' if self.options.key else 'name'} may only read")
         message = Outgoing(data, on_result)
         self.outbox.add(message)
         return message
@@ -217,6 +219,9 @@ class Protocol:
         session = self._session
         if session is None or (session.token is not None and not session.is_joined):  # E4.2
             return None
+        if session.owes_token:
+            session.owes_token = False
+            return session.token
         message = self.outbox.next_to_write(has_receipts=session.token is not None)
         if message is None:
             return None
@@ -276,16 +281,22 @@ class Protocol:
 
     def _refusal(self, code: int, reason: str) -> str:
         text = _REFUSALS[code]
+        if code == _WRONG_KEY and self.private is None and reason.startswith(("refused: ", "this name may")):  # A7.1
+            return self._printable(reason)
         if code == _WRONG_KEY and self.options.key is None:
             text = "the server requires a key (pass key=, or use an invitation link)"
         # A reason that names a field of the header is meant for the authors of clients.
         if reason and self.private is None and not re.search(r"\b(auth|uid)\b", reason):  # D4.1
-            if self.options.key:
-                reason = reason.replace(self.options.key, "…")
-            text += ": " + "".join(character for character in reason if character.isprintable())
+            text += ": " + self._printable(reason)
         if self._feed and code == _WRONG_KEY and self.options.key and not self.has_joined:
             text += " (a server that is too old for feeds also rejects a valid key)"
         return text
+
+    def _printable(self, reason: str) -> str:
+        """The server's words without control characters, and without the key."""
+        if self.options.key:
+            reason = reason.replace(self.options.key, "…")
+        return "".join(character for character in reason if character.isprintable())
 
     def _header(self, fields: dict[str, object]) -> str | None:
         """Returns None if the header would be too long."""
@@ -301,7 +312,7 @@ class Protocol:
         if self._feed:
             return self._header(fields | self._feed.header_fields())
         fields["sent"] = self.outbox.sent
-        for wanted in fields | {"stored": True}, fields:
+        for wanted in fields | {"stored": True, "refusals": True}, fields:
             for position in self._position.header_fields():
                 if header := self._header(wanted | position):
                     return header
@@ -360,6 +371,8 @@ class Protocol:
             self._note_wait(fields)
             session.has_progress |= self.outbox.receipt(entry.accepted, entry.id, self._monotonic(), entry.is_unstored)
         if entry is None:
+            if "refused" in fields:
+                self._received_refusal(session, fields)
             self._has_gap |= fields.get("gap") is True
             if isinstance(fields.get("state"), str):
                 self._position.notices = fields["state"][:16]
@@ -377,6 +390,16 @@ class Protocol:
             if self._position.record(entry) and is_message:
                 return self._deliver(session, self.options.channel, entry.payload, entry)
         return None
+
+    def _received_refusal(self, session: _Session, fields: dict[str, Any]) -> None:
+        """Fails one message, and sends the later ones again (E5.3)."""
+        reason = fields.get("reason")
+        text = "the server has refused the message"
+        if isinstance(reason, str) and reason and self.private is None:  # D4.1
+            text += ": " + self._printable(reason)
+        if not self.outbox.refuse(whole_number(fields["refused"]), Refused(text, _WRONG_KEY)):
+            raise Violation("the refused message is not the next one")
+        session.owes_token = session.has_progress = True
 
     @property
     def is_slowed(self) -> bool:

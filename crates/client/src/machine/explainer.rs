@@ -14,6 +14,9 @@ use crate::{Cause, Event, Outage};
 #[derive(Debug)]
 pub(super) struct Explainer {
     hints: TrustHints,
+    has_key: bool,
+    /// The number of refused messages, and the reason for the last one.
+    rejections: Option<(u64, String)>,
     /// Why the last dial has failed.
     dial_failure: Option<Cause>,
     /// Why the server has refused the key, in its own words.
@@ -27,9 +30,11 @@ pub(super) struct Explainer {
 }
 
 impl Explainer {
-    pub(super) fn new(hints: TrustHints) -> Self {
+    pub(super) fn new(hints: TrustHints, has_key: bool) -> Self {
         Self {
             hints,
+            has_key,
+            rejections: None,
             dial_failure: None,
             denial: String::new(),
             mute: 0,
@@ -60,12 +65,21 @@ impl Explainer {
 
     pub(super) fn note_close_reason(&mut self, code: u16, reason: &str) {
         if code == 4001 {
-            self.denial = reason
-                .chars()
-                .filter(|c| !is_blank(*c) || *c == ' ')
-                .collect();
+            self.denial = printable(reason);
         }
         self.is_blocked = code == 4004 && reason == Denial::Blocked.reason();
+    }
+
+    /// Returns the reason as the user gets it.
+    pub(super) fn note_rejection(&mut self, reason: &str) -> String {
+        let reason = if reason.is_empty() {
+            "no reason is known".to_owned()
+        } else {
+            printable(reason)
+        };
+        let earlier = self.rejections.take().map_or(0, |(count, _)| count);
+        self.rejections = Some((earlier + 1, reason.clone()));
+        reason
     }
 
     /// The event for the user.
@@ -80,6 +94,18 @@ impl Explainer {
             },
             ClientNotice::Resumed { gap_possible } => Event::Resumed { gap_possible },
             ClientNotice::CaughtUp { resent } => Event::CaughtUp { resent },
+            ClientNotice::Ended(End::Done | End::NotStored { .. }) if self.rejections.is_some() => {
+                let text = match self.rejections.take().unwrap_or_default() {
+                    (1, reason) => format!("the server has refused a message: {reason}"),
+                    (count, reason) => format!(
+                        "the server has refused {count} messages, the last one for this reason: {reason}"
+                    ),
+                };
+                Event::Ended {
+                    end: End::Refused { code: 4001 },
+                    why: Cause::Denied(text),
+                }
+            }
             ClientNotice::Ended(end) => Event::Ended {
                 end,
                 why: self.cause_of_end(end),
@@ -107,7 +133,12 @@ impl Explainer {
         match end {
             // The server has announced that the key may only read, and has sent no receipt.
             End::Refused { code: 4001 } if is_orderly => {
-                Cause::Denied(Denial::ReadOnly.reason().to_owned())
+                let denial = if self.has_key {
+                    Denial::ReadOnly
+                } else {
+                    Denial::AdmittedToRead
+                };
+                Cause::Denied(denial.reason().to_owned())
             }
             End::Refused { code: 4001 } if Denial::is_reason(&self.denial) => {
                 Cause::Denied(format!("{} (4001)", self.denial)) // A7.1
@@ -123,6 +154,12 @@ impl Explainer {
             | End::Refused { .. } => Cause::Ended(end),
         }
     }
+}
+
+fn printable(text: &str) -> String {
+    text.chars()
+        .filter(|c| !is_blank(*c) || *c == ' ')
+        .collect()
 }
 
 /// For this long after a server has announced a restart, that restart explains a failed dial.

@@ -55,6 +55,9 @@ pub(crate) fn run(
                     chat.note(&format!("{warning}."));
                 }
             }
+            Some(ProgramEvent::Client(Update::Rejected { reason, .. }, _)) => {
+                chat.note(&format!("The server has refused your message: {reason}"));
+            }
             Some(ProgramEvent::Client(Update::Slowed, _)) => {
                 chat.note("You have reached your send rate, so your messages arrive late.");
             }
@@ -181,7 +184,7 @@ impl Chat {
                 if !std::mem::replace(&mut self.joined, true) {
                     let (name, channel) = (show::one_line(name), show::one_line(&self.channel));
                     let more = match self.rights {
-                        Rights::Read => "This key may only read. Ctrl-C ends the program.",
+                        Rights::Read => "You may only read here. Ctrl-C ends the program.",
                         Rights::Write => "This key may only write: you will see no messages.",
                         Rights::ReadWrite => "/help lists the commands.",
                     };

@@ -25,7 +25,10 @@ impl HeldHistory {
                 self.names.add(&join.name);
                 join.age
             }
-            Update::Status(Event::Connected) | Update::NotStored(_) | Update::Slowed => {
+            Update::Status(Event::Connected)
+            | Update::NotStored(_)
+            | Update::Rejected { .. }
+            | Update::Slowed => {
                 return vec![update];
             }
             Update::Status(_) | Update::Deleted(_) | _ => MessageAge::Live,

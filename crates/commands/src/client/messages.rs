@@ -213,6 +213,15 @@ impl MessageSource {
         }
     }
 
+    /// Reports a line whose message the server has refused. The client's end reports a message that is no line.
+    pub(crate) fn rejected(&mut self, message: u64, reason: &str) {
+        if self.read > 0 {
+            self.left_out += 1;
+            let what = format!("is refused by the server: {reason}");
+            self.tell(self.of_message(message), &what);
+        }
+    }
+
     /// Whether all lines were sent unchanged.
     pub(crate) fn outcome(&self) -> Result<(), String> {
         let (read, changed, left_out) = (self.read, self.changed, self.left_out);

@@ -40,6 +40,9 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
             Some(ProgramEvent::Client(Update::Slowed, _)) => {
                 say(&format!("mles: {}", super::SLOWED))
             }
+            Some(ProgramEvent::Client(Update::Rejected { reason, .. }, _)) => {
+                say(&format!("mles: the server has refused a message: {reason}"))
+            }
             Some(ProgramEvent::Client(Update::NotStored(_), _)) => program.warn_not_stored(),
             Some(ProgramEvent::Client(update, _)) => {
                 missing_secret.check(&update)?;

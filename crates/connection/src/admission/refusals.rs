@@ -153,7 +153,10 @@ pub fn log_denial(address: IpAddr, denial: Denial, who: Option<&str>, was_member
         },
         Denial::TooManyChannels => format!("{key} has reached the limit of --private-channels"),
         Denial::NoList => format!("{key} may not list channels"),
-        Denial::TooManyFeeds | Denial::UploadEnded => denial.reason().to_owned(),
+        Denial::NotAdmitted => "the application has refused the client".to_owned(),
+        Denial::TooManyFeeds | Denial::UploadEnded | Denial::Undecided | Denial::AdmittedToRead => {
+            denial.reason().to_owned()
+        }
         Denial::RateExceeded => return, // See `log_slowed`.
         Denial::Withdrawn | Denial::UnknownKey | _ => format!("{key} was withdrawn"),
     };

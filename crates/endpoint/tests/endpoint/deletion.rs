@@ -1,7 +1,7 @@
 //! Deletions pass through an endpoint, and outlast it.
 
 use mles_endpoint::Limits;
-use mles_sansio::history::{self, Deletion};
+use mles_sansio::history;
 use mles_sansio::{Frame, Output};
 
 use crate::host::{Host, link, peering, settle_all};
@@ -15,9 +15,9 @@ fn erase_first_message(host: &mut Host) {
     let first = history
         .find(|record| record.frame == Frame::text("4711"))
         .unwrap();
-    let deletion = Deletion::new("lobby".into(), first.id().into(), first.ts);
+    let id = first.id();
     drop(history);
-    host.endpoint.input(history::Input::Erase(deletion));
+    assert!(host.endpoint.delete("lobby", id));
 }
 
 fn say_two_things(host: &mut Host) {

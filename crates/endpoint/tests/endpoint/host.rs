@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 
 use mles_endpoint::{Endpoint, Limits};
-use mles_sansio::{Config, Frame, Key, Kind, Notice, Output};
+use mles_sansio::{Config, ConnId, Frame, Key, Kind, Notice, Output};
 
 use crate::pipe::{Pipe, pipe};
 
@@ -100,6 +100,27 @@ impl Host {
         self.join_through(uid, ROOMY)
     }
 
+    /// Joins with these further fields in the header.
+    pub(crate) fn join_with(&mut self, uid: &str, fields: &str) -> Client {
+        let client = Client::new(self.request(UPGRADE, ROOMY).0);
+        client.send(&Frame::text(format!(
+            r#"{{"uid":"{uid}","channel":"lobby",{fields}}}"#
+        )));
+        self.settle();
+        client
+    }
+
+    /// The latest session with this uid.
+    pub(crate) fn conn_of(&self, name: &str) -> ConnId {
+        let joined = self.notices.iter().rev().find_map(|notice| {
+            let Notice::Joined { conn, uid, .. } = notice else {
+                return None;
+            };
+            (**uid == *name).then_some(*conn)
+        });
+        joined.unwrap()
+    }
+
     pub(crate) fn join_through(&mut self, uid: &str, capacity: usize) -> Client {
         let (pipe, response) = self.request(UPGRADE, capacity);
         assert!(response.starts_with("HTTP/1.1 101"), "{response}");
@@ -141,6 +162,7 @@ pub(crate) struct Client {
     pub(crate) pipe: Pipe,
     unparsed: Vec<u8>,
     pub(crate) close_code: Option<u16>,
+    pub(crate) close_reason: String,
 }
 
 impl Client {
@@ -149,6 +171,7 @@ impl Client {
             pipe,
             unparsed: Vec::new(),
             close_code: None,
+            close_reason: String::new(),
         }
     }
 
@@ -165,17 +188,26 @@ impl Client {
         self.pipe.put(&frame.payload);
     }
 
+    /// The same as texts.
+    pub(crate) fn texts(&mut self) -> Vec<String> {
+        let text = |frame: Frame| String::from_utf8(frame.payload.to_vec()).unwrap();
+        self.receive().into_iter().map(text).collect()
+    }
+
     /// The messages that have arrived, without announcements.
     pub(crate) fn receive(&mut self) -> Vec<Frame> {
         self.unparsed.append(&mut self.pipe.take_all());
         let (mut rest, mut frames) = (&self.unparsed[..], Vec::new());
         while let Some((opcode, payload, after)) = split_frame(rest) {
             match opcode {
-                1 if !payload.starts_with(b"{\"uid\"") => {
+                1 if !payload.starts_with(b"{\"uid\"") || !payload.ends_with(b"}") => {
                     frames.push(Frame::text(payload.to_vec()))
                 }
                 2 => frames.push(Frame::binary(payload.to_vec())),
-                8 => self.close_code = Some(u16::from_be_bytes([payload[0], payload[1]])),
+                8 => {
+                    self.close_code = Some(u16::from_be_bytes([payload[0], payload[1]]));
+                    self.close_reason = String::from_utf8(payload[2..].to_vec()).unwrap();
+                }
                 _ => {}
             }
             rest = after;

@@ -4,9 +4,12 @@
 
 mod admission;
 mod deletion;
+mod filter;
 mod host;
+mod journal;
 mod load;
 mod peers;
 mod pipe;
+mod router;
 mod saving;
 mod users;

@@ -18,6 +18,10 @@ const VERSION_1: &[u8] = b"mles-endpoint history 1\n\
 /// Written in the same way: a deletion, a message, a loss, a loss of all channels, and the end.
 const VERSION_2: &[u8] = include_bytes!("history-2.bin");
 
+/// Written in the same way, in three blocks: the items of version 2; a message of a channel that then
+/// expires; another message of that channel, a later loss, and the end.
+const VERSION_3: &[u8] = include_bytes!("history-3.bin");
+
 fn without_expiry() -> Host {
     let config = Config {
         history_expiry: Duration::from_secs(1000 * 365 * 86_400),
@@ -27,7 +31,7 @@ fn without_expiry() -> Host {
 }
 
 #[test]
-fn the_second_format_opens_and_is_written_again() {
+fn the_second_format_opens_and_its_items_are_written_again() {
     let mut host = without_expiry();
     host.endpoint.restore(VERSION_2).unwrap();
     let deleted = host.endpoint.node().deletions().next().unwrap();
@@ -35,7 +39,23 @@ fn the_second_format_opens_and_is_written_again() {
 
     host.endpoint.input(Event::Shutdown);
     host.settle();
-    assert_eq!(host.endpoint.save(), VERSION_2);
+    let first_block = VERSION_2.len() + 12;
+    assert_eq!(host.endpoint.save(), VERSION_3[..first_block]);
+}
+
+#[test]
+fn the_third_format_opens() {
+    let mut host = without_expiry();
+    host.endpoint.restore(VERSION_3).unwrap();
+
+    let node = host.endpoint.node();
+    let texts = |channel| Vec::from_iter(node.history(channel).map(|record| record.frame.clone()));
+    assert_eq!(texts("lobby"), [Frame::text("hi")]);
+    assert_eq!(texts("news"), [Frame::text("new")]);
+    assert!(
+        node.losses()
+            .any(|loss| &*loss.channel == "news" && loss.seq == 8)
+    );
 }
 
 #[test]

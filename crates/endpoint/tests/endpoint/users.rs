@@ -1,17 +1,17 @@
 //! The host admits its own users, reads, and publishes.
 
 use std::future::{pending, ready};
-use std::sync::{Arc, mpsc};
+use std::sync::Arc;
 use std::time::Duration;
 
-use mles_endpoint::{Endpoint, Error, Join, Limits};
+use mles_endpoint::{Endpoint, Error, Join, Limits, Refusal};
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
-use mles_sansio::{Config, Frame, Input, Key, Notice, Output, header};
+use mles_sansio::{Config, Frame, Input, Key, Output, header};
 use smol::Timer;
 
 use crate::host::{Client, Host, ROOMY, UPGRADE, link, peering, settle_all};
 
-fn deciding<F: Future<Output = Option<Rights>> + Send + 'static>(
+fn deciding<F: Future<Output = Result<Rights, Refusal>> + Send + 'static>(
     config: Config,
     decide: impl FnMut(Join) -> F + Send + 'static,
 ) -> Host {
@@ -20,11 +20,11 @@ fn deciding<F: Future<Output = Option<Rights>> + Send + 'static>(
 }
 
 /// The uid says what the host answers.
-fn by_name(join: Join) -> impl Future<Output = Option<Rights>> + Send {
+fn by_name(join: Join) -> impl Future<Output = Result<Rights, Refusal>> + Send {
     ready(match &*join.uid {
-        "stranger" => None,
-        "reader" => Some(Rights::Read),
-        _ => Some(Rights::ReadWrite),
+        "stranger" => Err(Refusal::because("ä".repeat(100))),
+        "reader" => Ok(Rights::Read),
+        _ => Ok(Rights::ReadWrite),
     })
 }
 
@@ -40,6 +40,7 @@ fn close_code(client: &mut Client) -> Option<u16> {
     client.close_code
 }
 
+/// A7.2
 #[test]
 fn the_host_admits_refuses_and_revokes() {
     let mut host = deciding(Config::default(), by_name);
@@ -52,18 +53,22 @@ fn the_host_admits_refuses_and_revokes() {
         (stranger.receive(), stranger.close_code),
         (vec![], Some(4001))
     );
+    assert_eq!(
+        stranger.close_reason,
+        format!("refused: {}", "ä".repeat(57))
+    );
 
     reader.send(&Frame::text("may I?"));
     host.settle();
     assert_eq!(close_code(&mut reader), Some(4001));
+    assert!(reader.close_reason.starts_with("this name may only read"));
     assert_eq!((alice.receive(), alice.close_code), (vec![], None));
 
-    let Notice::Joined { conn, .. } = host.notices[0] else {
-        panic!("{:?}", host.notices);
-    };
-    host.endpoint.revoke(conn);
+    host.endpoint
+        .revoke(host.conn_of("alice"), "you have logged out");
     host.settle();
     assert_eq!(close_code(&mut alice), Some(4001));
+    assert_eq!(alice.close_reason, "refused: you have logged out");
 }
 
 #[test]
@@ -74,7 +79,7 @@ fn a_client_that_waits_gets_nothing_and_holds_up_nobody() {
         async move {
             match &*join.uid {
                 "slow" => answers.recv().await.unwrap(),
-                _ => Some(Rights::ReadWrite),
+                _ => Ok(Rights::ReadWrite),
             }
         }
     });
@@ -87,7 +92,7 @@ fn a_client_that_waits_gets_nothing_and_holds_up_nobody() {
         (vec![Frame::text("hi")], vec![])
     );
 
-    answer.try_send(Some(Rights::ReadWrite)).unwrap();
+    answer.try_send(Ok(Rights::ReadWrite)).unwrap();
     host.settle();
     assert_eq!(slow.receive(), [Frame::text("hi")]);
     assert_eq!(bob.receive(), [Frame::text("early")]);
@@ -135,34 +140,57 @@ fn undecided_joins_stay_within_the_limit_and_end_at_the_deadline() {
 }
 
 #[test]
-fn a_cookie_counts_only_from_the_own_origin() {
-    let (seen, joins) = mpsc::channel();
-    let mut host = deciding(Config::default(), move |join| {
-        seen.send(join).unwrap();
-        ready(None)
+fn credentials_count_only_from_the_own_origin_or_an_allowed_one() {
+    let mut host = deciding(Config::default(), |join| {
+        assert_eq!(join.request.uri(), "/chat?room=7");
+        ready(Err(Refusal::because(
+            join.cookie("session").unwrap_or("no cookie"),
+        )))
     });
-    for (server, origin, expected) in [
-        ("x", "", Some("b5=f1")),
-        ("x", "Origin: https://X\r\n", Some("b5=f1")),
-        ("x", "Origin: https://x.evil.example\r\n", None),
-        ("x", "Origin: https://x:8443\r\n", None),
-        ("x", "Origin: http://x\r\n", None),
-        ("x", "Origin: null\r\n", None),
-        ("[::1]:80", "Origin: http://[::1]:80\r\n", Some("b5=f1")),
-        ("localhost:80", "Origin: http://localhost:81\r\n", None),
+    host.endpoint
+        .allow_origins(|origin| origin == "http://localhost:5173");
+
+    let cookie = "Cookie: my-session=1; session=b5=f1";
+    let foreign = "the origin of this page is not allowed to use the user's login";
+    for (server, origin, credentials, expected) in [
+        ("x", "", cookie, "b5=f1"),
+        ("x", "Origin: https://X\r\n", cookie, "b5=f1"),
+        ("x", "Origin: http://localhost:5173\r\n", cookie, "b5=f1"),
+        ("x", "Origin: https://x.evil.example\r\n", cookie, foreign),
+        ("x", "Origin: https://x:8443\r\n", cookie, foreign),
+        ("x", "Origin: http://x\r\n", cookie, foreign),
+        ("x", "Origin: null\r\n", cookie, foreign),
+        (
+            "x",
+            "Origin: https://y\r\n",
+            "Authorization: Basic eDp5",
+            foreign,
+        ),
+        ("x", "Origin: https://y\r\n", "Accept: */*", "no cookie"),
+        ("[::1]:80", "Origin: http://[::1]:80\r\n", cookie, "b5=f1"),
+        (
+            "localhost:80",
+            "Origin: http://localhost:81\r\n",
+            cookie,
+            foreign,
+        ),
     ] {
-        let fields = format!("Cookie: my-session=1; session=b5=f1\r\n{origin}Host: {server}");
+        let fields = format!("{credentials}\r\n{origin}Host: {server}");
         let request = UPGRADE
             .replace("Host: x", &fields)
             .replace("GET / ", "GET /chat?room=7 ");
-        send_header(
+        let mut client = send_header(
             &mut host,
             &request,
             &header::compose("alice", "lobby", None),
         );
-        let join = joins.try_recv().unwrap();
-        assert_eq!(join.cookie("session"), expected, "{origin}");
-        assert_eq!(join.request.uri(), "/chat?room=7");
+
+        assert_eq!(close_code(&mut client), Some(4001));
+        assert_eq!(
+            client.close_reason,
+            format!("refused: {expected}"),
+            "{origin}"
+        );
     }
 }
 

@@ -4,6 +4,7 @@ use core::time::Duration;
 
 use crate::access::{Denial, Refusal, Rights};
 use crate::api::{ConnId, GroupId, Name, Now, Output, Record};
+use crate::context::ConnEvent;
 use crate::control::buckets::Account;
 use crate::control::{self, ChannelInfo, Filter, Input, SessionInfo, SlowedSender};
 use crate::node::Node;
@@ -26,9 +27,23 @@ impl Node {
                 let effect = self.sessions.host_admits(cx, conn, rights);
                 return effect.into_iter().for_each(|effect| self.apply(effect));
             }
-            Input::Refuse(conn) => {
-                let effect = self.sessions.host_refuses(cx, conn);
+            Input::Refuse(conn, reason) => {
+                let effect = self.sessions.host_refuses(cx, conn, Some(&reason));
                 return effect.into_iter().for_each(|effect| self.apply(effect));
+            }
+            Input::TryAgain(conn) => {
+                let effect = self.sessions.host_refuses(cx, conn, None);
+                return effect.into_iter().for_each(|effect| self.apply(effect));
+            }
+            Input::RefuseMessage(conn, frame, _) if self.sessions.sender(conn).is_none() => {
+                return self.route(conn, ConnEvent::Frame(frame));
+            }
+            Input::RefuseMessage(conn, frame, reason) => {
+                let effect = self.sessions.refuse_message(cx, conn, &frame, &reason);
+                return effect.into_iter().for_each(|effect| self.apply(effect));
+            }
+            Input::Send(conn, uid, frame) => {
+                control::Output::Sent(self.sessions.send_direct(cx, conn, uid, frame))
             }
             Input::Lift(filter) => control::Output::Lifted(cx.blocks.lift(now, &filter)),
             Input::Announce(channel, frame) => {
@@ -37,6 +52,14 @@ impl Node {
             }
         };
         self.cx.out.emit(Output::Control(answer));
+    }
+
+    /// The uid and the channel under which the node would accept the next frame of a connection as a
+    /// message. `None` if it would not, for example because that frame is a header.
+    #[must_use]
+    pub fn sender(&self, conn: ConnId) -> Option<(&Name, &Name)> {
+        let (uid, group) = self.sessions.sender(conn)?;
+        Some((uid, &self.cx.channels.get(group)?.name))
     }
 
     /// Refuses a caller that is blocked, or that wants to send above one of its limits.

@@ -234,10 +234,16 @@ impl Sessions {
         denial: Denial,
         who: Option<Name>,
     ) -> Option<Effect> {
-        let refusal = Refusal {
-            was_member: self.session(conn).is_some(),
-            ..Refusal::new(denial, who)
-        };
+        self.refuse(cx, conn, Refusal::new(denial, who))
+    }
+
+    pub(super) fn refuse(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        mut refusal: Refusal,
+    ) -> Option<Effect> {
+        refusal.was_member = self.session(conn).is_some();
         cx.out.stats.violations += 1;
         self.close(cx, conn, CloseReason::Denied(refusal))
     }
@@ -298,13 +304,14 @@ impl Permit {
         &self.grant.terms
     }
 
-    /// Notes a message of the session. Returns the rule's `who`, as an error if it may not write
-    /// (A5.1).
-    pub(super) fn use_write(&mut self) -> Result<Name, Name> {
+    /// Notes a message of the session. Returns the rule's `who`, or why it may not write (A5.1).
+    pub(super) fn use_write(&mut self) -> Result<Name, (Denial, Name)> {
         self.has_sent = true;
+        let who = self.grant.who.clone();
         match self.grant.rights.may_write() {
-            true => Ok(self.grant.who.clone()),
-            false => Err(self.grant.who.clone()),
+            true => Ok(who),
+            false if self.limit.may_write() => Err((Denial::ReadOnly, who)),
+            false => Err((Denial::AdmittedToRead, who)),
         }
     }
 }

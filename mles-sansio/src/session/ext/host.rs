@@ -3,9 +3,10 @@
 //! [`Config::host_admits`]: crate::Config::host_admits
 
 use alloc::boxed::Box;
+use alloc::format;
 
 use super::access::Permit;
-use crate::access::{Denial, Rights};
+use crate::access::{Denial, HOST_PREFIX, Refusal, Rights};
 use crate::api::{ConnId, Instant, Output, Violation};
 use crate::context::{Context, Deadline};
 use crate::control;
@@ -60,10 +61,23 @@ impl Sessions {
         self.check_key(cx, joiner, auth)
     }
 
-    /// The runtime refuses a client, or ends its session.
-    pub(crate) fn host_refuses(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
-        self.owns(conn)
-            .then(|| self.deny(cx, conn, Denial::NotAdmitted, None))?
+    /// The runtime refuses a client, or ends its session. Without a reason, the client tries again.
+    pub(crate) fn host_refuses(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        reason: Option<&str>,
+    ) -> Option<Effect> {
+        if !self.owns(conn) {
+            return None;
+        }
+        let Some(reason) = reason else {
+            return self.deny(cx, conn, Denial::Undecided, None);
+        };
+
+        let mut refusal = Refusal::new(Denial::NotAdmitted, None);
+        refusal.text = Some(format!("{HOST_PREFIX}{}", shortened(reason)).into()); // A7.2
+        self.refuse(cx, conn, refusal)
     }
 
     /// The time for a header and its admission is over.
@@ -73,4 +87,11 @@ impl Sessions {
             Some(_) | None => self.close_for_violation(cx, conn, Violation::HeaderTimeout), // H3.1
         }
     }
+}
+
+/// As much of a reason as fits into a close frame, after the prefix (A7.2).
+pub(super) fn shortened(reason: &str) -> &str {
+    let most = 123 - HOST_PREFIX.len();
+    let end = (0..=most).rfind(|end| reason.is_char_boundary(*end));
+    &reason[..end.unwrap_or(0)]
 }

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 
 use super::pacing::Held;
 use super::receipts::{EndedSenders, Numbering};
+use crate::access::Denial;
 use crate::api::{ConnId, GroupId, Key, Name, Output, Sent};
 use crate::channel::{Member, MemberKind};
 use crate::context::Context;
@@ -54,6 +55,7 @@ impl Sessions {
     pub(crate) fn end_extensions(&mut self, cx: &mut Context, conn: ConnId, session: &mut Session) {
         self.catch_ups.leave(cx, conn, session);
         self.slowdown.forget(conn);
+        self.direct.forget(conn);
         session.end_hold(conn, &mut self.held);
     }
 }
@@ -97,7 +99,7 @@ impl Session {
 
     /// The name of the session's rule, if the node has rules. It is an error if the session may not write.
     #[inline]
-    pub(crate) fn use_write_permission(&mut self) -> Result<Option<Name>, Name> {
+    pub(crate) fn use_write_permission(&mut self) -> Result<Option<Name>, (Denial, Name)> {
         self.permit
             .as_mut()
             .map(|permit| permit.use_write())

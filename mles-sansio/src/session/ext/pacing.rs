@@ -96,6 +96,13 @@ impl Session {
         }
     }
 
+    /// Permits the next frame, after one that was no message.
+    pub(super) fn skip_charge(&self, cx: &mut Context, conn: ConnId) {
+        if self.pacing.is_some() && !self.is_held() {
+            set_pace(cx, conn, Pace::OneMessage);
+        }
+    }
+
     /// Returns whether the session has to wait.
     fn hold_if_necessary(&mut self, cx: &mut Context, conn: ConnId, held: &mut Held) -> bool {
         let (now, who) = (cx.now.mono, self.permit.as_ref().map(|it| it.who()));

@@ -39,6 +39,8 @@ pub(crate) struct Numbering {
     pub(crate) gets_live_stubs: bool,
     /// Whether the header contains `"stored":true` (V7.5).
     wants_reports: bool,
+    /// Whether the header contains `"refusals":true` (E5.1).
+    pub(super) wants_refusals: bool,
 }
 
 impl Numbering {
@@ -56,6 +58,7 @@ impl Numbering {
             since: None,
             gets_live_stubs: false,
             wants_reports: request.wants_reports,
+            wants_refusals: request.wants_refusals,
         }
     }
 
@@ -64,6 +67,14 @@ impl Numbering {
         Some(Sent {
             sender: self.sender?,
             number: NonZeroU64::new(self.base + self.count)?,
+        })
+    }
+
+    /// The number that the session's next message gets, if the header has `sent`.
+    pub(super) fn next_sent(&self) -> Option<Sent> {
+        Some(Sent {
+            sender: self.sender?,
+            number: NonZeroU64::new(self.base + self.count + 1)?,
         })
     }
 
@@ -174,7 +185,7 @@ impl Sessions {
 
     /// `line` is the channel of a session that gets live stubs, whose earlier entries may still wait.
     #[inline]
-    fn send_in_order(
+    pub(super) fn send_in_order(
         &mut self,
         cx: &mut Context,
         line: Option<GroupId>,

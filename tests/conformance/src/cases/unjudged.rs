@@ -40,6 +40,26 @@ pub const UNJUDGED: &[(&str, &str)] = &[
         "how a client shows a reason to its user is each client's own affair",
     ),
     (
+        "A7.2",
+        "only the server's application knows which clients it refuses",
+    ),
+    (
+        "E5.1",
+        "only the server's application knows which messages it refuses",
+    ),
+    (
+        "E5.2",
+        "it follows a refusal, which only the server's application can cause",
+    ),
+    (
+        "E5.3",
+        "the tester's server refuses no message, so no client has to handle the notice",
+    ),
+    (
+        "E5.4",
+        "only the server's application decides when it sends a direct message",
+    ),
+    (
         "A8.5",
         "how long a client waits before it closes is not bounded, so no wait shows a violation",
     ),

@@ -1,0 +1,42 @@
+"""A server whose application refuses messages and clients (E5.3, A7.1)."""
+
+import unittest
+
+import mles
+from test_protocol import SERVER, Script
+
+
+def after_refusal() -> Script:
+    script = Script()
+    script.open(accepted=0)
+    script.send("one", "spam", "three")
+    script.written()
+    script.entry(1, accepted=1)
+    script.protocol.received('{"refused":2,"reason":"no\\u001b spam"}\n')
+    return script
+
+
+class Refusals(unittest.TestCase):
+    def test_only_the_refused_message_fails(self) -> None:
+        script = after_refusal()
+        self.assertIs(script.header["refusals"], True)
+        self.assertEqual(script.written(), [script.header["entries"], "three"])
+        script.entry(2, accepted=3)
+
+        first, refused, last = script.results
+        self.assertEqual((first, last), (f"{SERVER}.1", f"{SERVER}.2"))
+        self.assertIsInstance(refused, mles.Refused)
+        self.assertEqual(str(refused), "the server has refused the message: no spam")
+
+    def test_the_next_connection_neither_repeats_the_message_nor_sends_the_token(self) -> None:
+        script = after_refusal()
+        script.protocol.closed(None)
+        self.assertEqual(script.open(accepted=2)["sent"], 2)
+        self.assertEqual(script.written(), ["three"])
+
+    def test_the_reason_of_an_application_replaces_the_advice_about_a_key(self) -> None:
+        script = Script()
+        script.open()
+        with self.assertRaises(mles.Refused) as raised:
+            script.protocol.closed(4001, "refused: your auth cookie has expired")
+        self.assertEqual(str(raised.exception), "refused: your auth cookie has expired")

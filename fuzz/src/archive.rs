@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 
 use mles_sansio::header::announces;
-use mles_sansio::history::{
-    self, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress,
-    StoredStamps, StoredState, StoredTime,
-};
+use mles_sansio::history::{self, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, StoredState};
+use mles_sansio::unstable::{Copies, StoredStamps, StoredTime};
 use mles_sansio::{Name, Output, Record, silence};
 
 #[derive(Default)]

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mles_sansio::feed::Item;
-use mles_sansio::history::wire::HistoryFrame;
-use mles_sansio::internal::fuzz_repair_frame;
-use mles_sansio::peering::prefixes::PrefixFrame;
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::{Item};
+use mles_sansio::unstable::history_frame::{HistoryFrame};
+use mles_sansio::unstable::{fuzz_repair_frame};
+use mles_sansio::unstable::prefix_frame::{PrefixFrame};
+use mles_sansio::unstable::link_frame::{LinkFrame};
+use mles_sansio::unstable::{link_frame as wire};
 use mles_sansio::{
     Config, ConnId, Deadline, DialFault, DialId, Ending, Event, Frame, Frames, GroupId, Input,
     Instant, Nonces, Now, Output, PeerId, Role, Source, control, envelope, header, history,

@@ -7,7 +7,7 @@ use mles_common::secret::Secret;
 use mles_common::tls::client_trust::{parse_fingerprint, show_fingerprint};
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::client::{Age, Delivery};
-use mles_sansio::internal::{compose_query, described_name};
+use mles_sansio::unstable::{compose_query, described_name};
 use mles_sansio::{
     Config, ConnId, Event, Frame, Input, Key, Kind, Node, Now, Output, Role, Seed, Source,
 };

@@ -79,8 +79,8 @@ fn node_reaches_every_input() {
         let [outer, module] = words(&variant);
         let inner = match &*outer {
             "Event" => variants("api/event.rs", "Event"),
-            "Push" => variants("push/api.rs", "Input"),
-            _ if variant.contains("::Input") => variants(&format!("{module}.rs"), "Input"),
+            "Push" => variants("ext/push/api.rs", "Input"),
+            _ if variant.contains("::Input") => variants(&format!("ext/{module}.rs"), "Input"),
             _ => vec![String::new()],
         };
         unreached.extend(inner.iter().map(|inner| words(&format!("{outer} {inner}"))));

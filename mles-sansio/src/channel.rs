@@ -1,35 +1,30 @@
 //! Channels: members, history and version vector (spec: J1, M3, L1, L3).
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::Arc;
-use crate::access::ReservedName;
-use crate::api::{Config, ConnId, Entry, Frame, Instant, Name, NodeId, Record, micros};
+use crate::api::Config;
+use crate::types::{ConnId, Entry, Frame, Instant, Name, NodeId, Position, Record};
 use crate::wire::header;
 
 pub(crate) mod accept;
 pub(crate) mod channels;
 mod eviction;
 pub(crate) mod ext;
-mod history;
+pub(crate) mod history;
+mod invariants;
 mod members;
 mod version_vector;
 mod waiting;
 
 use eviction::{NameGroup, Weight};
-use ext::archive::ArchiveState;
-pub(crate) use ext::archive::Refill;
-pub(crate) use ext::gaps::Comparison;
-pub(crate) use ext::losses::{Losses, Mark, Noticed};
-pub(crate) use ext::originals::Originals;
-pub(crate) use ext::readers::Readers;
-pub(crate) use ext::survey::SurveyState;
-pub(crate) use history::{Arrival, Bounds, Dropped, ENTRY_COST, Form, History, Position};
 use members::Members;
-pub(crate) use members::{Member, MemberKind};
-pub(crate) use version_vector::VersionVector;
 use waiting::Waiting;
+
+pub(crate) use history::{Bounds, Dropped, History, ReplayContent};
+pub(crate) use members::Member;
+pub(crate) use version_vector::VersionVector;
 
 /// Overhead of a channel, in bytes, besides its name and history (M3.5).
 const CHANNEL_COST: u64 = 1024;
@@ -37,7 +32,7 @@ const CHANNEL_COST: u64 = 1024;
 /// Additional overhead for each link on which it is joined, in bytes.
 const LINK_COST: u64 = 512;
 
-/// One channel. It exists while it has members, history, links, bridges, subscriptions or holds.
+/// One channel. It exists while it has members, history or links.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Channel {
     pub(crate) name: Name,
@@ -53,8 +48,7 @@ pub(crate) struct Channel {
     pub(crate) versions: VersionVector,
     /// Links on which the channel is joined, or will be.
     pub(crate) links: Vec<ConnId>,
-    /// Number of bridges with this channel.
-    pub(crate) bridges: u32,
+
     /// Without members, the channel stays joined upstream until then (C1.2).
     pub(crate) wanted_until: Option<Instant>,
     pub(crate) waiting: Waiting,
@@ -67,16 +61,7 @@ pub(crate) struct Channel {
     /// This node's numbers up to this one are from before the channel was last forgotten.
     pub(crate) seq_at_creation: u64,
 
-    // Extensions
-    /// Whether it has the limits of a personal channel (Y3.4).
-    is_personal: bool,
-    /// Whether a device gets notifications of it (N4.1).
-    pub(crate) has_subscriptions: bool,
-    /// The number of feed groups and silence alarms that need the channel, as a member would (Z2.5).
-    pub(crate) holds: u32,
-    /// The feed groups and silence alarms that get its messages.
-    pub(crate) observers: Vec<ext::observers::Observer>,
-    pub(crate) archive: ArchiveState,
+    pub(crate) ext: ext::ChannelState,
 }
 
 /// The terms of one member's replay.
@@ -85,10 +70,16 @@ pub(crate) struct Replay {
     pub(crate) deadline: Instant,
     /// The limit on the messages of the history.
     pub(crate) limit: usize,
-    /// Frames that precede the history.
-    pub(crate) prefix: Vec<Frame>,
-    /// Whether the member gets envelopes (E1.1).
-    pub(crate) has_token: bool,
+}
+
+/// The announcements that a replay leaves out, by uid (J2.9).
+pub(crate) struct Obsolete(BTreeMap<Name, Position>);
+
+impl Obsolete {
+    #[inline]
+    pub(crate) fn contains(&self, entry: &Record) -> bool {
+        !self.0.is_empty() && self.0.get(&entry.uid) == Some(&entry.order())
+    }
 }
 
 impl Config {
@@ -102,28 +93,15 @@ impl Config {
         self.bounds_of(channel).admits(entry)
     }
 
-    /// Whether the history evicts this entry before older ones, because the entry is large (M3.12).
-    #[must_use]
-    #[doc(hidden)]
-    pub fn history_evicts_early(&self, channel: &str, entry: &Entry) -> bool {
-        let bounds = self.bounds_of(channel);
-        bounds.admits(entry) && entry.cost() > bounds.share()
-    }
-
     fn bounds_of(&self, channel: &str) -> Bounds {
-        let is_personal = ReservedName::of(channel) == Some(ReservedName::Personal);
-        self.bounds(CHANNEL_COST + channel.len() as u64, is_personal)
+        ext::ext_bounds_of(channel, self.bounds(CHANNEL_COST + channel.len() as u64))
     }
 
     /// The limits on the history of a channel that costs `fixed_cost` bytes without its entries.
-    fn bounds(&self, fixed_cost: u64, is_personal: bool) -> Bounds {
-        let (mut limit, mut bytes) = (self.history_limit, self.history_channel_bytes);
-        if is_personal {
-            limit = limit.min(ReservedName::PERSONAL_MESSAGES); // Y3.4
-            bytes = bytes.min(ReservedName::PERSONAL_BYTES);
-        }
+    fn bounds(&self, fixed_cost: u64) -> Bounds {
+        let bytes = self.history_channel_bytes;
         Bounds {
-            limit,
+            limit: self.history_limit,
             bytes,
             largest: bytes.min(self.history_bytes.saturating_sub(fixed_cost)),
         }
@@ -131,18 +109,9 @@ impl Config {
 }
 
 impl Channel {
-    /// The position from which the expiry of an unused channel is counted (L1.3, Y3.4).
+    /// The time from which the expiry of an unused channel is counted (L1.3).
     pub(crate) fn expires_from(&self) -> u64 {
-        let own = self.last_ts.saturating_add(self.extra_time());
-        own.max(self.archive.renewed_at)
-    }
-
-    /// How much longer than other channels it lasts, in microseconds.
-    pub(crate) fn extra_time(&self) -> u64 {
-        match self.is_personal {
-            true => micros(ReservedName::PERSONAL_EXTRA_TIME),
-            false => 0,
-        }
+        self.ext_expires_from(self.last_ts)
     }
 
     fn weight(&self) -> Weight {
@@ -151,24 +120,20 @@ impl Channel {
     }
 
     fn cost(&self) -> u64 {
-        // M3.5: the limits on subscriptions, feeds and silence alarms bound such channels.
-        if self.history.is_empty() && self.is_held() {
+        // An extension that holds empty channels has its own limit on their number.
+        if self.history.is_empty() && self.ext_is_held() {
             return self.waiting.cost() + self.history.cost();
         }
         self.fixed_cost() + self.versions.cost() + self.waiting.cost() + self.history.cost()
     }
 
-    /// Whether it has members, subscriptions or holds on this node.
+    /// Whether it has members on this node, or an extension needs it as a member would.
     pub(crate) fn is_used_here(&self) -> bool {
-        !self.members.is_empty() || self.is_held() // N4.1
-    }
-
-    fn is_held(&self) -> bool {
-        self.has_subscriptions || self.holds > 0
+        !self.members.is_empty() || self.ext_is_held()
     }
 
     fn is_idle(&self) -> bool {
-        !self.is_used_here() && self.links.is_empty() && self.bridges == 0 // S2.1
+        !self.is_used_here() && self.links.is_empty() && !self.ext_is_bridged() // S2.1
     }
 
     /// The cost without history, in bytes (M3.5).
@@ -178,7 +143,7 @@ impl Channel {
 
     /// Whether the entry was accepted before, or counts as accepted (S1.1). `own` is this node.
     pub(crate) fn has_accepted(&self, own: NodeId, entry: &Entry) -> bool {
-        match entry.origin == own || own.padded() == Some(entry.origin) {
+        match entry.origin == own || own.ext_has_alias(entry.origin) {
             true => entry.seq <= self.seq,
             false => self.versions.contains(entry.origin, entry.seq, entry.ts),
         }
@@ -190,12 +155,12 @@ impl Channel {
     pub(crate) fn store(
         &mut self,
         entry: Record,
-        arrival: Arrival<'_>,
         config: &Config,
+        ext: ext::Arrival<'_>,
     ) -> Dropped {
-        let bounds = config.bounds(self.fixed_cost(), self.is_personal);
+        let bounds = self.ext_bounds(config.bounds(self.fixed_cost()));
         let announces = header::announces(&entry.frame, &entry.uid, &self.name);
-        let dropped = self.history.insert(entry, arrival, announces, bounds);
+        let dropped = self.history.insert(entry, announces, bounds, ext);
         self.handle_dropped(dropped.iter());
         dropped
     }
@@ -222,43 +187,43 @@ impl Channel {
         self.waiting.cost() > config.history_channel_bytes
     }
 
-    /// Ends the wait of a member, if it waited, and starts its replay. `form` says how an entry
-    /// appears in it. Announcements of those of whom nothing else is left are omitted (J2.9).
+    /// Starts a member's replay. Returns its id and its frames, or `None` if it is empty.
     pub(crate) fn start_replay(
         &mut self,
         replay: Replay,
-        form: impl Fn(&Record) -> Form,
+        is_own: impl Fn(&Record) -> bool,
     ) -> Option<(u64, Arc<[Frame]>)> {
-        let Replay {
-            conn,
-            deadline,
-            limit,
-            prefix,
-            has_token,
-        } = replay;
-        let awaited = self.waiting.evicted_during(conn);
-        // A refill may have put an evicted entry back.
-        let awaited =
-            Vec::from_iter(awaited.filter(|entry| self.history.get(entry.order()).is_none()))
-                .into_iter();
-        let may_be_member = |uid: &Name| self.bridges > 0 || self.members.has_session_of(uid);
-        let mut obsolete = self.history.obsolete_announcements(limit, may_be_member);
-        for entry in awaited.clone() {
-            obsolete.remove(&entry.uid);
+        self.start_replay_with(replay, |history, evicted, obsolete| {
+            history.frames(evicted, |entry| obsolete.contains(entry) || is_own(entry))
+        })
+    }
+
+    /// Ends the wait of a member, if it waited, and starts a replay of what `compose` returns. That
+    /// function also gets the entries that were evicted during the wait (W1.3).
+    pub(crate) fn start_replay_with(
+        &mut self,
+        replay: Replay,
+        compose: impl FnOnce(&mut History, &[&Record], &Obsolete) -> ReplayContent,
+    ) -> Option<(u64, Arc<[Frame]>)> {
+        // An extension may have put an evicted entry back.
+        let evicted = self.waiting.evicted_during(replay.conn);
+        let evicted =
+            Vec::from_iter(evicted.filter(|entry| self.history.get(entry.order()).is_none()));
+
+        // J2.9: leave out the announcements of those of whom nothing else is left.
+        let may_be_member = |uid: &Name| self.ext_is_bridged() || self.members.has_session_of(uid);
+        let mut obsolete = Obsolete(
+            self.history
+                .obsolete_announcements(replay.limit, may_be_member),
+        );
+        for entry in &evicted {
+            obsolete.0.remove(&entry.uid);
         }
-        let is_obsolete = |it: &Record| obsolete.get(&it.uid) == Some(&it.order());
-        let form = |it: &Record| match !obsolete.is_empty() && is_obsolete(it) {
-            true => Form::Omitted,
-            false => form(it),
-        };
-        let is_omitted = |it: &Record| matches!(form(it), Form::Omitted);
-        let content = match has_token {
-            true => self.history.enveloped_frames(awaited, form),
-            false => self.history.bare_frames(awaited, is_omitted),
-        };
-        self.left_out.extend(obsolete.into_keys());
-        self.waiting.stop(conn);
+
+        let content = compose(&mut self.history, &evicted, &obsolete);
+        self.left_out.extend(obsolete.0.into_keys());
+        self.waiting.stop(replay.conn);
         self.history
-            .start_replay(conn, deadline, content.after(prefix))
+            .start_replay(replay.conn, replay.deadline, content)
     }
 }

@@ -7,34 +7,32 @@
 //! | `dialer` | choice and timing of dials; it knows no links |
 //! | `links` | channels and messages on links; it knows no tree |
 //!
-//! The syntax of the frames is in [`wire`] and [`prefixes`].
+//! The syntax of the frames is in `wire::link_frame`.
 
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
+use core::time::Duration;
 
-use crate::api::{
-    CloseReason, ConnId, DialFault, Ending, Fault, Frame, GroupId, Instant, NodeId, Nonces, Output,
-    Parting, PeerId, Source, Violation,
-};
+use crate::api::{CloseReason, DialFault, Ending, Fault, Output, Parting};
 use crate::channel::accept::Accepted;
 use crate::context::{ConnEvent, Context, Deadline, Work};
+use crate::types::{ConnId, Frame, GroupId, Instant, NodeId, Nonces, PeerId, Source, Violation};
+use crate::wire::link_frame::{self, LinkFrame};
 
 mod dialer;
+mod ext;
 mod handshake;
 mod keep_alive;
-mod links;
+pub(crate) mod links;
 mod tree;
 
-pub use crate::api::PeeringConfig as Config;
-#[doc(hidden)]
-pub use crate::wire::{link_frame as wire, prefix_frame as prefixes};
 use dialer::{Dialer, Situation};
-pub(crate) use links::Effect;
-use links::Links;
-#[doc(hidden)]
-pub use links::PeerClock;
 use links::link::Link;
-use wire::LinkFrame;
+use links::{Join, Links};
+
+pub use crate::api::PeeringConfig as Config;
+
+pub(crate) use links::Effect;
 
 /// Limit on the nodes of a path (R1.7).
 const PATH_MAX: usize = 64;
@@ -127,41 +125,44 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return Ok(());
         };
-        if link.incoming_parts.is_awaited {
-            return link.incoming_parts.add(frame); // V10.6
+        if link.ext_awaits_part() {
+            return link.ext_add_part(frame);
         }
-        let Some(parsed) = wire::parse(frame) else {
-            return self.links.handle_extension_frame(cx, conn, frame);
+        let Some(parsed) = link_frame::parse(frame) else {
+            // A frame that no extension knows either is a violation (F1.4).
+            return self.links.ext_handle_unknown_frame(cx, conn, frame);
         };
+
         let sender = match &parsed {
             LinkFrame::Message(_) => link.node_id,
             LinkFrame::Handshake(handshake) => handshake.uid,
             LinkFrame::Path { uid, .. }
-            | LinkFrame::Counter { uid, .. }
             | LinkFrame::Join { uid, .. }
             | LinkFrame::Done { uid, .. }
             | LinkFrame::Leave { uid, .. } => *uid,
+            LinkFrame::Ext(ext) => ext.ext_sender(),
         };
         if sender != link.node_id {
             return Err(Violation::LinkUid); // F1.4
         }
+
         match parsed {
             LinkFrame::Message(label) => link.awaited_payload = Some(label),
             LinkFrame::Path { path, turn, .. } if turn => self.handle_turn(cx, conn, path),
             LinkFrame::Handshake(_) => return Err(Violation::LinkFrame),
-            LinkFrame::Counter { counter, ts, .. } => {
-                self.links.handle_counter(cx, conn, counter, ts)?
-            }
+            LinkFrame::Ext(ext) => self.links.ext_handle_frame(cx, conn, ext)?,
+            // The other end has sent these before it learned of the turn.
             _ if link.is_turning() => {} // G1.4
             LinkFrame::Path { path, .. } => self.handle_path(cx, conn, path),
+            // A join and its reply are the same frame, so the direction tells them apart.
             LinkFrame::Join {
-                channel,
-                have,
-                start,
-                ..
+                channel, have, ext, ..
             } => {
-                let start = link.deletions.and(start); // V5.6
-                let join = (&channel, &have[..], start);
+                let join = Join {
+                    channel: &channel,
+                    have: &have,
+                    ext: link.ext_accept_start(ext),
+                };
                 match self.links.upstream == Some(conn) {
                     true => self.links.handle_join_reply(cx, conn, join)?,
                     false => self.links.handle_join_request(cx, conn, join)?,
@@ -261,7 +262,9 @@ impl Peering {
             has_upstream: upstream.is_some(),
             upstream_peer: upstream.and_then(|link| link.dialed_peer),
             paused: cx.shutting_down || turning,
-            wait_max: cx.dial_wait_max(self.links.nodes().len() > 0),
+            wait_max: cx
+                .ext_dial_wait_max(self.links.nodes().len() > 0)
+                .unwrap_or(Duration::MAX),
             out: &mut cx.out,
         }
     }

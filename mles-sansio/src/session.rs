@@ -5,36 +5,18 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use crate::api::{
-    CloseReason, ConnId, Ending, Frame, GroupId, Instant, LagCause, Name, Nonces, Output, Role,
-    Source, Violation,
-};
-use crate::channel::ENTRY_COST;
+use crate::api::{CloseReason, Config, Ending, LagCause, Output, Role};
 use crate::channel::accept::NewMessage;
 use crate::context::{ConnEvent, Context, Deadline};
-use crate::wire::header::Extensions;
+use crate::types::{ConnId, Frame, GroupId, Instant, Name, Nonces, Source, Violation};
 
 mod duplicate;
-mod ext;
+pub(crate) mod ext;
 mod invariants;
 mod join;
 mod keep_alive;
 mod lag;
 mod replay;
-
-use ext::access::{Access, AwaitCheck, Permit};
-use ext::catch_up::{CatchUp, CatchUps};
-use ext::device::Device;
-use ext::direct::DirectMessages;
-use ext::feed::{Feed, Feeds};
-pub(crate) use ext::feed::{report_deletion_to_feeds, report_gap_to_feeds, send_to_feeds};
-use ext::host::AwaitHost;
-use ext::moderation::Usage;
-use ext::pacing::{Held, Pacing};
-use ext::private_channels::PrivateChannels;
-use ext::receipts::{EndedSenders, Numbering};
-use ext::slowdown::Slowdown;
-pub(crate) use ext::watch::Overtaken;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sessions {
@@ -45,22 +27,7 @@ pub(crate) struct Sessions {
     frames_replayed: usize,
     /// Connections whose replay the current event started.
     replays_begun: Vec<ConnId>,
-    /// Sessions that the current event ended.
-    ended: Vec<ConnId>,
-
-    // Extensions
-    ended_senders: EndedSenders,
-    /// Sessions whose message of the current event needs a storage report.
-    unreported: Vec<ConnId>,
-    access: Access,
-    catch_ups: CatchUps,
-    /// The channels in which a stub waits for the archive.
-    lines: BTreeMap<GroupId, ext::live_stubs::Line>,
-    slowdown: Slowdown,
-    held: Held,
-    feeds: Feeds,
-    direct: DirectMessages,
-    pub(crate) private_channels: PrivateChannels,
+    pub(crate) ext: ext::State,
 }
 
 /// What a session asks of the node.
@@ -76,14 +43,13 @@ pub(crate) enum Effect {
     },
     /// A member left this channel.
     Left(GroupId),
-    /// A feed has ended, and no longer holds these channels.
-    Released(Vec<GroupId>),
     /// The first frame is the handshake of a peer. The connection is not a session any more.
     Handshake {
         conn: ConnId,
         upgrade: PeerUpgrade,
         frame: Frame,
     },
+    Ext(ext::Released),
 }
 
 /// A client with a valid header.
@@ -92,16 +58,20 @@ pub(crate) struct Joiner {
     pub(crate) conn: ConnId,
     pub(crate) uid: Name,
     pub(crate) channel: Name,
-    source: Source,
-    extensions: Extensions,
-    /// If the node has rules, or the runtime admits clients.
-    permit: Option<Box<Permit>>,
+    ext: ext::JoinerState,
 }
 
 /// Nonces and address of a connection whose request was that of a peer (O1.1).
 type PeerUpgrade = Option<(Nonces, Source)>;
 
 impl Sessions {
+    pub(crate) fn new(config: &Config) -> Self {
+        Self {
+            ext: ext::ext_state(config),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn handle_opened(
         &mut self,
         cx: &mut Context,
@@ -142,42 +112,30 @@ impl Sessions {
                 self.remove(cx, conn); // The header decides what the connection becomes.
                 return self.handle_header(cx, conn, (source, role), deadline, frame);
             }
-            (
-                ConnEvent::Frame(_),
-                Conn::AwaitHost(_) | Conn::AwaitCheck(_) | Conn::AwaitIncumbent(_),
-            ) => {
+            (ConnEvent::Frame(_), Conn::AwaitIncumbent(_) | Conn::Ext(_)) => {
                 let rule = "after its first message a connection is not read until Resume";
                 cx.out.report_breach(rule);
             }
-            (ConnEvent::Frame(_), Conn::Joined(session)) if session.is_watcher => {
-                return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
+            (ConnEvent::Frame(frame), Conn::Joined(session)) if session.ext_may_not_send() => {
+                return self.ext_reject_frame(cx, conn, &frame);
             }
-            (ConnEvent::Frame(frame), Conn::Joined(session)) if session.is_rewinding => {
-                self.discard_until_token(cx, conn, &frame); // E5.2
-            }
+            // Every frame of a member is a message.
             (ConnEvent::Frame(frame), Conn::Joined(session)) => {
-                let who = match session.use_write_permission() {
-                    Ok(who) => who,
-                    Err((denial, who)) => return self.deny(cx, conn, denial, Some(who)), // A5.1
-                };
                 session.record_activity(cx.now.mono);
                 cx.out.stats.messages += 1;
                 cx.out.stats.message_bytes += frame.payload.len() as u64;
+
                 let group = session.group;
-                let uid = session.uid.clone();
-                let sent = session.next_sent(cx, &self.ended_senders);
-                session.count_usage(cx, conn, &mut self.held, frame.payload.len());
+                let ext = self.ext.ext_count_message(cx, conn, session, &frame);
+                let message = NewMessage {
+                    uid: session.uid.clone(),
+                    frame,
+                    ext,
+                };
+
                 if session.newcomer.is_some() {
                     self.incumbent_heard(cx, conn, false);
                 }
-                let cost = (frame.payload.len() + uid.len()) as u64 + ENTRY_COST;
-                self.slowdown.count(cx, conn, group, cost);
-                let message = NewMessage {
-                    uid,
-                    frame,
-                    sent,
-                    who,
-                };
                 return Some(Effect::Message {
                     conn,
                     group,
@@ -190,8 +148,10 @@ impl Sessions {
                     self.incumbent_heard(cx, conn, matches!(sign, ConnEvent::Pong)); // J1.3
                 }
             }
-            (ConnEvent::Replayed, Conn::Joined(session)) if session.catch_up().is_some() => {
-                self.continue_catch_up(cx, conn);
+            (ConnEvent::Replayed, Conn::Joined(session))
+                if matches!(session.delivery, DeliveryState::Ext(_)) =>
+            {
+                self.ext_continue_catch_up(cx, conn);
             }
             (ConnEvent::Replayed, Conn::Joined(session)) => session.end_replay(cx, conn),
             (ConnEvent::Overrun, _) => self.mark_lagging(cx, conn, LagCause::Outbox), // L2.4
@@ -240,6 +200,14 @@ impl Sessions {
         self.remove(cx, conn)
     }
 
+    /// No valid header has arrived in time (H3.1).
+    pub(crate) fn header_timed_out(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
+        match self.conns.get(&conn) {
+            Some(Conn::Ext(_)) => self.ext_decision_timed_out(cx, conn),
+            Some(_) | None => self.close_for_violation(cx, conn, Violation::HeaderTimeout),
+        }
+    }
+
     pub(crate) fn owns(&self, conn: ConnId) -> bool {
         self.conns.contains_key(&conn)
     }
@@ -253,11 +221,7 @@ impl Sessions {
             Conn::AwaitHeader { deadline, .. } => {
                 cx.out.timers.disarm(deadline, Deadline::Header(conn))
             }
-            Conn::AwaitHost(waiting) => cx
-                .out
-                .timers
-                .disarm(waiting.deadline, Deadline::Header(conn)),
-            Conn::AwaitCheck(_) => {}
+            Conn::Ext(ext) => ext.ext_cancel(cx, conn),
             Conn::AwaitIncumbent(waiting) => {
                 cx.out
                     .timers
@@ -294,15 +258,13 @@ enum Conn {
         source: Source,
         role: Role,
     },
-    /// The header waits for the runtime's decision.
-    AwaitHost(Box<AwaitHost>),
-    /// The header waits for its turn to be checked against the rules (A4.5).
-    AwaitCheck(Box<AwaitCheck>),
     /// The header is valid. The newcomer waits until an incumbent of its uid answers, or all of
     /// them have ended (J1.2).
     AwaitIncumbent(Box<AwaitIncumbent>),
     /// A member of a channel.
     Joined(Session),
+    /// The header waits for a decision of an extension.
+    Ext(ext::Wait),
 }
 
 #[derive(Clone, Debug)]
@@ -328,23 +290,7 @@ pub(crate) struct Session {
     /// The newcomer that claims this uid and waits until this session answers or ends (J1.2).
     newcomer: Option<ConnId>,
 
-    // Extensions
-    is_watcher: bool,
-    /// Whether it is a watcher that gets no messages (Y2.1).
-    is_report: bool,
-    /// Whether its client has not answered the notice of a refused message yet (E5.2).
-    is_rewinding: bool,
-    /// If it may share its uid (Y1.2).
-    device: Option<Box<Device>>,
-    /// If it is a feed. It is then a member of no channel, and `group` is that of its scope.
-    feed: Option<Box<Feed>>,
-    /// The numbers of its messages, if it has a token (E3.1).
-    numbering: Option<Box<Numbering>>,
-    /// If the node has rules, or the runtime admits clients.
-    permit: Option<Box<Permit>>,
-    /// If it has a send rate.
-    pacing: Option<Box<Pacing>>,
-    usage: Usage,
+    ext: ext::SessionState,
 }
 
 /// What a session currently receives.
@@ -352,8 +298,8 @@ pub(crate) struct Session {
 enum DeliveryState {
     /// Nothing yet: it waits for the upstream's history (W1.1).
     AwaitHistory(Box<HistoryWait>),
-    /// Archived messages, before its replay (V4.3).
-    CatchingUp(Box<CatchUp>),
+    /// Older messages from an extension, before its replay.
+    Ext(ext::CatchingUp),
     /// Its replay, until the deadline (L3.7). `id` is that of the replay in the history.
     Replaying { id: u64, deadline: Instant },
     /// Live messages.
@@ -367,7 +313,7 @@ struct HistoryWait {
     deadline: Instant,
     /// The session's own messages have higher sequence numbers.
     seq_at_join: u64,
-    extensions: Extensions,
+    ext: ext::Extensions,
 }
 
 impl Session {

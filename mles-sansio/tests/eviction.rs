@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use mles_sansio::auth::link_auth;
-use mles_sansio::peering::wire::{Handshake, LinkFrame};
+use mles_sansio::unstable::link_frame::{Handshake, LinkFrame};
 use mles_sansio::{ConnId, Event, NodeId, Nonces, Notice, Output, PeerId, Role, Source, history};
 
 use crate::common::{World, announcement, binary, frame, header, lost, replayed};
@@ -321,7 +321,7 @@ fn joining_an_upstream_evicts_without_waiting_for_another_event() {
         ts: world.now.unix,
         max: BUDGET,
         probe: false,
-        offers: Default::default(),
+        ext: Default::default(),
     };
     world.step(frame(1, LinkFrame::Handshake(reply).compose()));
     assert_eq!(world.node.upstream(), Some(uid));

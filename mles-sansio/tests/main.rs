@@ -30,6 +30,7 @@ mod feeds;
 mod fuzz_bodies;
 mod history;
 mod large_networks;
+mod layers;
 mod links;
 mod model;
 mod net;

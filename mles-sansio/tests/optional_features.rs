@@ -143,7 +143,7 @@ impl Runtime {
     fn answer(&self, fetch: &Fetch) -> Input {
         let Ok(fetched) = if fetch.is_for_names() {
             let names = fetch.channel.is_empty().then(|| Ok("room".into()));
-            history::answer_names(names.into_iter(), fetch, Progress::End)
+            mles_sansio::unstable::answer_names(names.into_iter(), fetch, Progress::End)
         } else if &*fetch.channel == "room" && !fetch.is_for_feed() {
             history::answer(&self.rows, fetch, Progress::End)
         } else {

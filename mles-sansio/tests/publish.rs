@@ -32,7 +32,8 @@ impl World {
     fn watch(&mut self, conn: u64, key: &str, last: Option<u64>, since: &[EntryId]) -> Vec<Output> {
         self.open(conn);
         let key = Key::new(key.as_bytes());
-        let header = header::compose_watcher("alice", "room", key.as_ref(), last, since);
+        let header =
+            mles_sansio::unstable::compose_watcher("alice", "room", key.as_ref(), last, since);
         self.event(common::frame(conn, header.unwrap()))
     }
 }

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mles_sansio::access::{Channels, Rules};
-use mles_sansio::feed::{List, compose_header};
+use mles_sansio::feed::List;
 use mles_sansio::header::announcement;
 use mles_sansio::publish::Caller;
 use mles_sansio::silence::Expectations;
+use mles_sansio::unstable::compose_header;
 use mles_sansio::{
     Config, ConnId, Deadline, Ending, Entry, Event, Frame, GroupId, Input, Instant, Kind, Node,
     NodeId, Now, Output, Seed, push,

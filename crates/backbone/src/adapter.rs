@@ -3,16 +3,20 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use mles_sansio::history::wire::HistoryFrame;
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame, Offers};
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{
+    Counter, Handshake, Label, LabelFields, LinkFrame, Offers,
+};
 use mles_sansio::{CloseReason, Entry, Frame, Frames, Name, NodeId, Sent, Violation, auth, header};
 
 use crate::log::Log;
 use crate::names::Names;
 use crate::{Action, Event, Losses, Opening, Snapshot, Support, losses};
-use history::Comparison;
 
 mod history;
+
+use history::Comparison;
 
 /// The channel name in the handshake. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -111,11 +115,11 @@ impl Adapter {
                 sent,
                 date,
             } => Vec::from_iter(self.handle_published(channel, count, &entry, (sent, date))),
-            Event::Counter(counter) => vec![send(&LinkFrame::Counter {
+            Event::Counter(counter) => vec![send(&LinkFrame::Ext(Counter {
                 uid: self.opening.backbone,
                 counter,
                 ts: self.node_clock,
-            })],
+            }))],
             Event::Checked {
                 counts,
                 reports,
@@ -149,7 +153,9 @@ impl Adapter {
             (None, Some(node)) if self.is_history_agreed => {
                 self.handle_history_frame(node.id, &frame)
             }
-            (Some(LinkFrame::Counter { counter, ts, .. }), Some(_)) if self.counter.is_some() => {
+            (Some(LinkFrame::Ext(Counter { counter, ts, .. })), Some(_))
+                if self.counter.is_some() =>
+            {
                 self.node_clock = ts;
                 vec![Action::ShareCounter(counter)]
             }
@@ -163,13 +169,10 @@ impl Adapter {
 
     fn handle_handshake(&mut self, handshake: &Handshake) -> Vec<Action> {
         let support = self.opening.support;
-        self.is_history_agreed = support >= Support::History && handshake.offers.history;
+        self.is_history_agreed = support >= Support::History && handshake.ext.history;
         let has_names =
-            self.is_history_agreed && support >= Support::Names && handshake.offers.prefixes;
-        self.counter = handshake
-            .offers
-            .counter
-            .filter(|_| support >= Support::Names);
+            self.is_history_agreed && support >= Support::Names && handshake.ext.prefixes;
+        self.counter = handshake.ext.counter.filter(|_| support >= Support::Names);
         self.node_clock = handshake.ts;
         self.names = has_names.then(|| Names::new(self.opening.backbone));
 
@@ -224,7 +227,7 @@ impl Adapter {
             ts: self.counter.map_or(opening.clock, |_| self.node_clock),
             max: opening.max_payload,
             probe: false,
-            offers: Offers {
+            ext: Offers {
                 history: self.is_history_agreed,
                 prefixes: self.names.is_some(),
                 counter: self.counter,
@@ -241,8 +244,7 @@ impl Adapter {
             origin,
             seq,
             ts,
-            date,
-            sent,
+            ext: LabelFields { date, sent },
         } = label;
         let entry = Entry {
             origin,
@@ -298,7 +300,7 @@ impl Adapter {
             uid,
             channel: channel.clone(),
             have: snapshot.have,
-            start: None,
+            ext: None,
         })];
         for part in lacking.chunks(LOSSES_PER_FRAME) {
             actions.extend(self.send_history(&HistoryFrame::Lost(part.to_vec())));
@@ -354,8 +356,7 @@ impl Adapter {
             origin: entry.origin,
             seq: entry.seq,
             ts: entry.ts,
-            date,
-            sent,
+            ext: LabelFields { date, sent },
         };
         let frames = Frames::Pair(label.compose(), entry.frame.clone());
         Some(Action::Send(frames))

@@ -1,7 +1,7 @@
 //! Names the channels that match the prefixes of a node (spec: Z5, G2.10).
 
 use mles_sansio::access::ReservedName;
-use mles_sansio::peering::prefixes::{PrefixFrame, Prefixes};
+use mles_sansio::unstable::prefix_frame::{PrefixFrame, Prefixes};
 use mles_sansio::{Name, NodeId};
 
 use crate::Action;

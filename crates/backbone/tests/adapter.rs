@@ -1,7 +1,8 @@
 //! The adapter between a node's frames and requests to the engine.
 
 use mles_backbone::{Action, Adapter, Event, Losses, Opening, Snapshot, Support};
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{Handshake, Label, LabelFields, LinkFrame};
 use mles_sansio::{CloseReason, Entry, Frame, Frames, Name, NodeId, Nonces, Violation};
 
 const NODE: NodeId = NodeId(1);
@@ -34,7 +35,7 @@ fn handshake(probe: bool) -> Event {
         ts: 1_000,
         max: 10,
         probe,
-        offers: Default::default(),
+        ext: Default::default(),
     };
     Event::Frame(LinkFrame::Handshake(handshake).compose())
 }
@@ -46,7 +47,7 @@ fn join() -> Event {
             uid,
             channel,
             have,
-            start: None,
+            ext: None,
         }
         .compose(),
     )
@@ -160,8 +161,7 @@ fn messages_go_both_ways() {
         origin: NODE,
         seq: 5,
         ts: 5,
-        sent: None,
-        date: None,
+        ext: LabelFields::default(),
     });
     assert_eq!(adapter.handle(Event::Frame(label.compose())), []);
     let entry = entry(NODE, 5, "five");
@@ -217,7 +217,7 @@ fn pings_reach_the_engine_and_check_all_channels_in_turn() {
                 uid,
                 channel,
                 have,
-                start: None,
+                ext: None,
             }
             .compose(),
         ));

@@ -1,9 +1,10 @@
 //! The adapter with deletions and losses, between a node's frames and the engine's answers.
 
 use mles_backbone::{Action, Adapter, Event, Losses, Opening, Snapshot, Support};
-use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::history::{Deletion, IdRange, Loss};
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame, Offers};
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{Handshake, Label, LabelFields, LinkFrame, Offers};
 use mles_sansio::{Entry, Frame, Frames, Name, NodeId, Nonces};
 
 const NODE: NodeId = NodeId(1 << 80);
@@ -71,7 +72,7 @@ fn describe_frame(frame: &Frame) -> String {
         _ => {
             let frame = wire::parse(frame).expect("a frame of a link");
             let has_history =
-                matches!(&frame, LinkFrame::Handshake(handshake) if handshake.offers.history);
+                matches!(&frame, LinkFrame::Handshake(handshake) if handshake.ext.history);
             first_word(&frame) + if has_history { " with history" } else { "" }
         }
     }
@@ -91,7 +92,7 @@ fn handshake(history: bool) -> Frame {
         ts: 1_000,
         max: 10,
         probe: false,
-        offers: Offers {
+        ext: Offers {
             history,
             ..Offers::default()
         },
@@ -158,7 +159,7 @@ fn join(adapter: &mut Adapter, have: u64, entries: &[Entry], losses: Losses) -> 
         uid,
         channel,
         have,
-        start: None,
+        ext: None,
     };
     step(adapter, Event::Frame(join.compose()));
     let snapshot = Snapshot {
@@ -284,8 +285,7 @@ fn a_deleted_message_passes_in_neither_direction() {
             origin: OTHER,
             seq,
             ts: 1,
-            sent: None,
-            date: None,
+            ext: LabelFields::default(),
         };
         step(&mut adapter, Event::Frame(label.compose()));
         // F1.3: a payload is never a frame of the link.

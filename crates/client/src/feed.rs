@@ -26,7 +26,7 @@ use std::time::Instant;
 use mles_common::feed_list;
 use mles_common::link::Link;
 pub use mles_sansio::feed::Cursor;
-use mles_sansio::internal::compose_query;
+use mles_sansio::unstable::compose_query;
 
 use crate::blocking::{TimedOut, block_on, block_until};
 use crate::socket::Target;

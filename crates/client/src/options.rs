@@ -7,7 +7,7 @@ use mles_common::link::Link;
 use mles_common::secret::{Secret, could_be_secret};
 use mles_common::tls::client_trust::{Trust, TrustHints};
 use mles_sansio::client::{ClientConfig, Device, HistoryOptions, Position};
-use mles_sansio::internal::compose_query;
+use mles_sansio::unstable::compose_query;
 use mles_sansio::{Frame, Key};
 
 use crate::Error;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use mles_common::dial::{DialError, DialFailure, connect, wait};
 use mles_common::websocket::Incoming;
 use mles_sansio::access::Denial;
-use mles_sansio::internal::described_name;
+use mles_sansio::unstable::described_name;
 use rustix::event::PollFd;
 
 use crate::socket::{Socket, Target};

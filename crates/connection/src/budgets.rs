@@ -1,6 +1,6 @@
 //! The sizes of the memory budgets for messages.
 
-use mles_sansio::peering::wire::LINK_HEADER_MAX;
+use mles_sansio::unstable::link_frame::LINK_HEADER_MAX;
 
 use crate::incoming::IncomingBudget;
 

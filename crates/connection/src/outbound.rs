@@ -7,7 +7,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use mles_common::websocket::ControlPayload;
-use mles_sansio::peering::wire::LINK_HEADER_MAX;
+use mles_sansio::unstable::link_frame::LINK_HEADER_MAX;
 use mles_sansio::{CloseReason, ConnId, Event, GroupId, Output};
 
 use crate::groups::{BroadcastOutcome, Eviction, Flushed, Groups};

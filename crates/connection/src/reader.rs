@@ -7,8 +7,10 @@
 use std::{fmt, io};
 
 use mles_sansio::envelope::{self, ENVELOPE_MAX, Enveloped};
-use mles_sansio::header::{WATCHER_MARK, announces};
-use mles_sansio::history::{GAP_NOTICE, Stub};
+use mles_sansio::header::announces;
+use mles_sansio::history::Stub;
+use mles_sansio::unstable::GAP_NOTICE;
+use mles_sansio::unstable::WATCHER_MARK;
 use mles_sansio::{ConnId, Ending, Event, Frame, HEADER_MAX, Kind, Name};
 
 use crate::byte_queue::ByteQueue;
@@ -78,7 +80,7 @@ enum Stage {
 }
 
 impl Reader {
-    /// `header` is from [`compose_watcher`](mles_sansio::header::compose_watcher), and `head` begins the response.
+    /// `header` is from [`compose_watcher`](mles_sansio::unstable::compose_watcher), and `head` begins the response.
     #[must_use]
     pub fn new(
         header: Frame,

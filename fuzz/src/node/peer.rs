@@ -1,16 +1,16 @@
 //! A peer with the extensions for history, prefixes and repair. Its frames are well-formed, but need not be true.
 
-use arbitrary::Arbitrary;
-use mles_sansio::history::wire::HistoryFrame;
-use mles_sansio::history::{Deletion, IdRange, Loss};
-use mles_sansio::peering::prefixes::{PrefixFrame, Prefixes};
-use mles_sansio::peering::wire::{Label, LinkFrame};
+use arbitrary::{Arbitrary};
 use mles_sansio::{ConnId, EntryId, Event, Frame, NodeId, PeerId};
+use mles_sansio::history::{Deletion, IdRange, Loss};
+use mles_sansio::unstable::history_frame::{HistoryFrame};
+use mles_sansio::unstable::link_frame::{Label, LabelFields, LinkFrame};
+use mles_sansio::unstable::prefix_frame::{PrefixFrame, Prefixes};
 use serde_json::{Value, json};
 
-use super::{Name, Size};
-use crate::link::hello;
+use crate::link::{hello};
 use crate::runtime::{Runtime, START};
+use super::{Name, Size};
 
 const UID: NodeId = NodeId(0xd << 80);
 
@@ -69,15 +69,7 @@ impl Message {
     }
 
     fn frames(self, channel: Name, size: usize) -> Vec<Frame> {
-        let label = Label {
-            uid: "b".into(),
-            channel: channel.0.into(),
-            origin: UID,
-            seq: self.id().number,
-            ts: self.ts(),
-            sent: None,
-            date: None,
-        };
+        let label = Label {uid: "b".into(), channel: channel.0.into(), origin: UID, seq: self.id().number, ts: self.ts(), ext: LabelFields::default()};
         vec![label.compose(), Frame::binary(vec![0; size])]
     }
 
@@ -138,12 +130,7 @@ impl PeerStep {
                 repair(1, handshake)
             }
             Self::Read => return Vec::new(),
-            Self::Join(channel) => LinkFrame::Join {
-                uid: UID,
-                channel: channel.0.into(),
-                have: Default::default(),
-                start: None,
-            }
+            Self::Join(channel) => LinkFrame::Join {uid: UID, channel: channel.0.into(), have: Default::default(), ext:  None}
             .compose(),
             Self::Done(channel) => LinkFrame::Done {
                 uid: UID,

@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::Arc;
-use crate::api::{Key, Name};
 use crate::control::SendRate;
 use crate::history::{Archive, Retentions};
 use crate::silence::Expectations;
+use crate::types::{Key, Name};
 
 /// Settings of a [`Node`](crate::Node). [`Config::default`] has the values of the specification
 /// (section "Limits").

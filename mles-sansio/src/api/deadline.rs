@@ -1,6 +1,6 @@
 //! What the node's timers are for.
 
-use crate::api::{BridgeId, ConnId, GroupId};
+use crate::types::{BridgeId, ConnId, GroupId};
 
 /// The purpose of a timer, for tests and traces. A runtime needs only the instant.
 ///

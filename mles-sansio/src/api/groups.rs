@@ -2,7 +2,8 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{ConnId, GroupId, Notice, Output};
+use crate::api::{Notice, Output};
+use crate::types::{ConnId, GroupId};
 
 /// Finds the recipients of each [`Output::Broadcast`].
 ///

@@ -1,10 +1,10 @@
 //! Everything that a runtime can pass to [`Node::step`](crate::Node::step).
 
-use crate::Arc;
 use crate::access::{Rights, Rules};
-use crate::api::{Event, Frame, Name, Record};
+use crate::api::Event;
 use crate::publish::Caller;
-use crate::{control, history, push, silence};
+use crate::types::{Frame, Name, Record};
+use crate::{Arc, control, history, push, silence};
 
 /// One thing that the node has to know. A runtime without optional features needs only
 /// [`Event`](Self::Event).

@@ -2,9 +2,8 @@
 
 use core::fmt;
 
-use crate::api::{
-    BridgeId, CloseReason, ConnId, DialFault, Name, NodeId, PeerId, Source, Violation,
-};
+use crate::api::{CloseReason, DialFault};
+use crate::types::{BridgeId, ConnId, Name, NodeId, PeerId, Source, Violation};
 
 /// An occurrence worth a log line. A notice never contains payloads, `auth` or keys. It does
 /// contain uids and channel names, so log it at debug level.

@@ -2,13 +2,10 @@
 
 use alloc::collections::VecDeque;
 
-use crate::Arc;
-use crate::api::{
-    BridgeId, CloseReason, ConnId, DialId, Entry, Frame, Frames, GroupId, Name, Notice, PeerId,
-    Record,
-};
+use crate::api::{CloseReason, Notice};
 use crate::publish::{Identity, Published, Rejection};
-use crate::{control, history, push, silence};
+use crate::types::{BridgeId, ConnId, DialId, Entry, Frame, Frames, GroupId, Name, PeerId, Record};
+use crate::{Arc, control, history, push, silence};
 
 /// One thing for the runtime to do.
 ///

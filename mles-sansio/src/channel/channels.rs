@@ -3,14 +3,11 @@
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
-use core::hash::{Hash, Hasher};
 
-use crate::access::ReservedName;
-use crate::api::{Config, ConnId, GroupId, Instant, Name, NodeId, Record};
+use crate::api::Config;
 use crate::channel::eviction::{Choice, EvictionIndex, NameGroup, Weight};
-use crate::channel::ext::forgotten::Forgotten;
-use crate::channel::{Channel, Noticed, Refill};
-use crate::feed::Scope;
+use crate::channel::{Channel, ext};
+use crate::types::{ConnId, GroupId, Instant, Name, NodeId, Record};
 
 /// Version vectors of all channels may use a quarter of the byte budget, or 1 MiB if that is more
 /// (S2.4).
@@ -22,29 +19,27 @@ pub(crate) struct Channels {
     /// Boxed, because a third of the places in the nodes of the map is free.
     pub(super) by_id: BTreeMap<GroupId, Box<Channel>>,
     pub(super) by_name: BTreeMap<Name, GroupId>,
-    next_id: u64,
+    pub(super) next_id: u64,
     /// Channels in `pinned` are not candidates in this index.
     evictable: EvictionIndex,
-    /// Channels without members, links and bridges, by [`Channel::expires_from`].
+    /// Channels without members and links, by [`Channel::expires_from`].
     idle: BTreeSet<(u64, GroupId)>,
     /// Channels with replays that pin evicted entries, by the deadline of the first such replay.
     pinned: BTreeSet<(Instant, GroupId)>,
     /// Channels with members that wait for the upstream's history.
-    awaiting_history: BTreeSet<GroupId>,
+    pub(super) awaiting_history: BTreeSet<GroupId>,
     /// The cost of all channels, in bytes.
     cost: u64,
     /// The part of `cost` that version vectors use.
-    versions_cost: u64,
+    pub(super) versions_cost: u64,
     /// The lower bound for the sequence numbers of new channels. Other nodes may remember those of
     /// deleted channels (S2.3).
-    seq_floor: u64,
+    pub(super) seq_floor: u64,
     /// The highest position that this node has assigned on a deleted channel.
-    ts_floor: u64,
+    pub(super) ts_floor: u64,
     /// The logical clock of all histories.
     clock: u64,
-    /// The observers whose scope has a prefix. A new channel may match it.
-    pub(super) prefixes: Vec<(GroupId, Scope)>,
-    pub(crate) forgotten: Forgotten,
+    pub(crate) ext: ext::ChannelsState,
 }
 
 /// The result of one step towards the byte budget.
@@ -75,15 +70,16 @@ impl Channels {
         self.next_id += 1;
         let mut channel = Channel {
             name: name.clone(),
-            is_personal: ReservedName::of(name) == Some(ReservedName::Personal),
+
             seq: self.seq_floor,
             own_ts: self.ts_floor,
             seq_at_creation: self.seq_floor,
             name_group: NameGroup::of(name),
-            observers: self.observers_of_new(name),
+
             ..Channel::default()
         };
-        channel.history.losses.inherited = self.forgotten.inheritance(name);
+        self.ext_prepare(&mut channel);
+
         self.cost += channel.cost();
         let weights = [Weight::default(), channel.weight()];
         self.evictable.reweigh(id, channel.name_group, weights);
@@ -122,7 +118,7 @@ impl Channels {
         self.clock = channel.history.changes;
         let waits = !channel.waiting.is_empty();
         if waits != waited {
-            channel.history.losses.set_waiting(waits);
+            channel.history.ext_note_wait(waits);
             if waits {
                 self.awaiting_history.insert(id);
             } else {
@@ -253,11 +249,9 @@ impl Channels {
             return None;
         }
         self.update(id, |channel| {
-            let dropped = channel.history.evict(Noticed::After(channel.seq))?;
+            let dropped = channel.history.evict(channel.ext_eviction())?;
             channel.handle_dropped([&dropped].into_iter());
-            if channel.archive.refill == Refill::Done {
-                channel.archive.refill = Refill::Due; // V4.4
-            }
+            channel.ext_note_eviction();
             Some(dropped)
         })?
     }
@@ -265,24 +259,6 @@ impl Channels {
     /// The unused channel that expires first, with the time from which its expiry is counted.
     pub(crate) fn oldest_idle(&self) -> Option<(u64, GroupId)> {
         self.idle.first().copied()
-    }
-
-    /// Recomputes members and cost, and panics if an index is wrong.
-    #[cfg(debug_assertions)]
-    pub(crate) fn check(&self) -> (u64, u64) {
-        let (mut members, mut cost, mut versions_cost) = (0, 0, 0);
-        for (id, channel) in &self.by_id {
-            let waits = !channel.waiting.is_empty();
-            assert_eq!(waits, self.awaiting_history.contains(id), "invariant 10");
-            let alive = !channel.is_idle() || !channel.history.is_empty();
-            assert!(alive, "invariant 3: an unused channel without history");
-            assert!(channel.history.is_sorted(), "invariant 12");
-            members += channel.members.len() as u64;
-            cost += channel.cost();
-            versions_cost += channel.versions.cost();
-        }
-        assert_eq!(versions_cost, self.versions_cost, "invariant 5: origins");
-        (members, cost)
     }
 
     /// The node gets a new id. What it accepted so far counts as accepted by the former one (S1.4).
@@ -314,26 +290,9 @@ impl Channels {
         }
         self.cost -= channel.cost();
         self.versions_cost -= channel.versions.cost();
-        self.forgotten.record(&channel);
+        self.ext_note_forgotten(&channel);
         self.seq_floor = self.seq_floor.max(channel.seq); // S2.3
         self.ts_floor = self.ts_floor.max(channel.own_ts); // S2.3
         Some(channel.name)
-    }
-
-    /// Hashes the state, with deadlines relative to `now`. Leaves out indexes and costs, which
-    /// follow from the rest. Ids are included, as the runtime knows them as groups.
-    pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        self.by_id.len().hash(state);
-        for (id, channel) in &self.by_id {
-            let wanted_for = channel.wanted_until.map(|until| until.micros_since(now));
-            (id, &channel.name, &channel.members, wanted_for).hash(state);
-            (channel.seq, channel.last_ts, channel.own_ts).hash(state);
-            (&channel.history, &channel.versions).hash(state);
-            (&channel.links, channel.bridges).hash(state);
-            (&channel.waiting, &channel.left_out).hash(state);
-            (channel.seq_at_creation, channel.holds, &channel.observers).hash(state);
-            channel.archive.hash(now, state);
-        }
-        (self.next_id, self.seq_floor, self.ts_floor).hash(state);
     }
 }

@@ -6,9 +6,9 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Channel;
-use crate::access::ReservedName;
-use crate::api::GroupId;
-use crate::wire::envelope;
+use super::ext::ext_is_reserved;
+use crate::types::GroupId;
+use crate::wire::auth;
 
 /// Identifies a name group by a hash of its prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,11 +16,11 @@ pub(super) struct NameGroup(u64);
 
 impl NameGroup {
     pub(super) fn of(channel: &str) -> Option<Self> {
-        if ReservedName::of(channel).is_some() {
-            return Some(Self(0)); // Y3.5
+        if ext_is_reserved(channel) {
+            return Some(Self(0));
         }
         let (prefix, _) = channel.split_once('.')?;
-        Some(Self(envelope::sender(prefix)))
+        Some(Self(auth::short_hash(prefix)))
     }
 }
 

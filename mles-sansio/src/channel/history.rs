@@ -3,30 +3,19 @@
 //! A replay pins the entries that it sends: they count in the budget until it ends, even if they
 //! are evicted before.
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use super::{Losses, Mark, Noticed};
-use crate::api::{Entry, Frame, Name, NodeId, Record};
-use crate::history::IdRange;
+use crate::types::{Entry, Name, NodeId, Position, Record};
 
-mod arrival;
-mod repeats;
+pub(crate) mod ext;
 mod replay_content;
 mod replays;
-mod senders;
 
-pub(crate) use replay_content::{Form, ReplayContent};
 use replays::{Pinned, Replay};
-use senders::Senders;
 
-/// Overhead of a stored entry, in bytes, besides its payload and uid (M3.5).
-pub(crate) const ENTRY_COST: u64 = 64;
-
-/// How the uid of a message that came over a bridge begins: it is the address of a server (B1.5).
-const BRIDGED: &str = "wss://";
+pub(crate) use replay_content::ReplayContent;
 
 /// Limits on the history of one channel (M3.3, M3.6).
 #[derive(Clone, Copy, Debug)]
@@ -49,15 +38,6 @@ impl Bounds {
     pub(super) fn share(&self) -> u64 {
         self.bytes / (self.limit as u64).saturating_mul(2)
     }
-}
-
-/// The circumstances of a new entry.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Arrival<'a> {
-    /// The name of the rule that has admitted the sender.
-    pub(crate) who: Option<&'a Name>,
-    /// For the losses that the entry causes.
-    pub(crate) noticed: Noticed,
 }
 
 /// Entries that were evicted or not stored. Mostly there is just one, which needs no allocation.
@@ -87,23 +67,6 @@ impl From<Record> for Dropped {
     }
 }
 
-impl Entry {
-    /// The cost of the entry in the byte limits (M3.5).
-    #[must_use]
-    #[doc(hidden)]
-    pub fn cost(&self) -> u64 {
-        (self.frame.payload.len() + self.uid.len()) as u64 + ENTRY_COST
-    }
-
-    /// The position in the history: by time stamp, then origin, then sequence number.
-    #[must_use]
-    pub fn order(&self) -> (u64, NodeId, u64) {
-        (self.ts, self.origin, self.seq)
-    }
-}
-
-pub(crate) type Position = (u64, NodeId, u64);
-
 /// The newest messages, and separately the newest announcement of each uid. Reconnecting clients
 /// thus never evict messages (J3.6, J3.7).
 #[derive(Clone, Debug, Default)]
@@ -114,9 +77,7 @@ pub(crate) struct History {
     stored_cost: u64,
     /// The part of it that large entries take.
     large_cost: u64,
-    pub(crate) losses: Losses,
-    senders: Senders,
-    repeats: Vec<repeats::Repeat>,
+
     /// A logical clock that orders insertions, evictions and replays. All channels share it.
     pub(super) changes: u64,
     /// Unfinished replays by the `changes` at their start, which is also their id.
@@ -125,6 +86,7 @@ pub(crate) struct History {
     pinning: BTreeSet<u64>,
     /// Cost of pinned entries and of the lists of unfinished replays, in bytes.
     pinned_cost: u64,
+    pub(crate) ext: ext::State,
 }
 
 /// Indexes of lists.
@@ -137,10 +99,10 @@ const LARGE: Pair = [1, 3];
 #[derive(Clone, Debug)]
 struct Stored {
     record: Record,
-    /// The frame with its envelope, once a replay has needed it. The payload is a part of it.
-    enveloped: Option<Box<Frame>>,
+
     /// The value of `changes` at its insertion. Later replays contain the entry.
     inserted_at: u64,
+    ext: ext::Enveloped,
 }
 
 impl History {
@@ -150,20 +112,19 @@ impl History {
     pub(crate) fn insert(
         &mut self,
         entry: Record,
-        arrival: Arrival<'_>,
         announces: bool,
         bounds: Bounds,
+        ext: ext::Arrival<'_>,
     ) -> Dropped {
-        let Arrival { who, noticed } = arrival;
         let mut dropped = Dropped::default();
         if !bounds.admits(&entry) {
             if !announces {
-                self.losses
-                    .record_eviction(Mark::of_entry(&entry, noticed).stamped(entry.stamp)); // V2.1
+                self.ext_note_loss(&entry, ext);
             }
             dropped.push(entry); // M3.4, M3.8: distributed, but not stored.
             return dropped;
         }
+
         self.changes += 1;
         let alike = if announces {
             // J3.6: only the latest announcement of a uid is kept.
@@ -179,6 +140,7 @@ impl History {
         } else {
             MESSAGES
         };
+
         let share = bounds.share();
         let is_large = entry.cost() > share; // M3.12
         let list = &mut self.lists[alike[usize::from(is_large)]];
@@ -193,6 +155,7 @@ impl History {
             }
             Some(_) | None => list.len(),
         };
+
         self.stored_cost += entry.cost();
         if is_large {
             self.large_cost += entry.cost();
@@ -205,21 +168,18 @@ impl History {
             at,
             Stored {
                 record: entry,
-                enveloped: None,
+                ext: None,
                 inserted_at,
             },
         );
-        if self.senders.record(inserted_at, who) {
-            let count = self.count(MESSAGES) + self.count(ANNOUNCEMENTS);
-            let entries = self.lists.iter().flatten();
-            self.senders.trim(count, entries.map(|it| it.inserted_at));
-        }
+        self.ext_note_insertion(inserted_at, ext);
+
         let exceeds = self.count(alike) > bounds.limit; // M3.3
-        if exceeds && let Some(oldest) = self.evict_oldest(alike, noticed) {
+        if exceeds && let Some(oldest) = self.evict_oldest(alike, ext) {
             dropped.push(oldest);
         }
         while self.stored_cost > bounds.bytes {
-            let Some(evicted) = self.evict(noticed) else {
+            let Some(evicted) = self.evict(ext) else {
                 break; // M3.6
             };
             dropped.push(evicted);
@@ -228,12 +188,12 @@ impl History {
     }
 
     /// Evicts the oldest large entry, or the oldest of all if none is large (M3.12).
-    pub(crate) fn evict(&mut self, noticed: Noticed) -> Option<Record> {
-        self.evict_oldest(LARGE, noticed)
-            .or_else(|| self.evict_oldest(SMALL, noticed))
+    pub(crate) fn evict(&mut self, ext: ext::Arrival<'_>) -> Option<Record> {
+        self.evict_oldest(LARGE, ext)
+            .or_else(|| self.evict_oldest(SMALL, ext))
     }
 
-    fn evict_oldest(&mut self, [one, other]: Pair, noticed: Noticed) -> Option<Record> {
+    fn evict_oldest(&mut self, [one, other]: Pair, ext: ext::Arrival<'_>) -> Option<Record> {
         let first = |list: usize| self.lists[list].front().map(|it| it.record.order());
         let from = match (first(one), first(other)) {
             (Some(first), Some(second)) if second < first => other,
@@ -243,29 +203,9 @@ impl History {
         let oldest = self.lists[from].pop_front()?;
         self.changes += 1;
         if MESSAGES.contains(&from) {
-            let mark = Mark::of_entry(&oldest.record, noticed).stamped(oldest.record.stamp);
-            self.losses.record_eviction(mark); // V2.1
+            self.ext_note_loss(&oldest.record, ext);
         }
         Some(self.remove(from, oldest))
-    }
-
-    /// Removes the entries of a range, and returns them.
-    pub(crate) fn delete(&mut self, range: IdRange) -> Vec<Record> {
-        let mut removed = Vec::new();
-        for list in 0..self.lists.len() {
-            let matches = |it: &Stored| range.contains(it.record.id());
-            if !self.lists[list].iter().any(matches) {
-                continue;
-            }
-            self.changes += 1;
-            for stored in core::mem::take(&mut self.lists[list]) {
-                match matches(&stored) {
-                    true => removed.push(self.remove(list, stored)),
-                    false => self.lists[list].push_back(stored),
-                }
-            }
-        }
-        removed
     }
 
     fn count(&self, [one, other]: Pair) -> usize {
@@ -311,22 +251,12 @@ impl History {
             if obsolete.is_empty() {
                 break;
             }
-            if message.record.uid.starts_with(BRIDGED) {
+            if ext::ext_is_bridged(&message.record.uid) {
                 obsolete.clear(); // J2.9
             }
             obsolete.remove(&message.record.uid);
         }
         obsolete
-    }
-
-    /// Whether the window contains this message with another date.
-    pub(crate) fn has_other_date(&self, entry: &Entry) -> bool {
-        let is_next =
-            |held: &&Stored| held.record.origin == entry.origin && held.record.seq >= entry.seq;
-        let mut next = MESSAGES
-            .into_iter()
-            .filter_map(|list| self.lists[list].iter().find(is_next));
-        self.get(entry.order()).is_none() && next.any(|held| held.record.seq == entry.seq)
     }
 
     /// All entries in history order.
@@ -365,11 +295,6 @@ impl History {
         Some(&self.find(order)?.record)
     }
 
-    /// The name of the rule that has admitted an entry's sender.
-    pub(crate) fn who(&self, order: Position) -> Option<&Name> {
-        self.senders.get(self.find(order)?.inserted_at)
-    }
-
     fn find(&self, order: Position) -> Option<&Stored> {
         self.lists.iter().find_map(|list| {
             let found = list.binary_search_by(|s| s.record.order().cmp(&order));
@@ -401,7 +326,7 @@ impl History {
         if LARGE.contains(&list) {
             self.large_cost -= cost;
         }
-        self.forget_repeats_of(&old.record);
+        self.ext_note_removal(&old.record);
         let removed_at = self.changes;
         self.pin(old.inserted_at, Pinned { removed_at, cost });
         old.record
@@ -435,11 +360,12 @@ impl Hash for History {
         for list in &self.lists {
             list.len().hash(state);
             for stored in list {
-                (&stored.record.entry, stored.record.sent).hash(state);
+                stored.record.entry.hash(state);
+                stored.ext_hash(state);
                 rank(stored.inserted_at).hash(state);
             }
         }
-        (&self.losses, self.replays.len()).hash(state);
+        (&self.ext, self.replays.len()).hash(state);
         for replay in self.replays.values() {
             (replay.conn, replay.cost, replay.pinned.len()).hash(state);
             for pinned in &replay.pinned {

@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use crate::api::{EntryId, NodeId};
+use crate::types::NodeId;
 
 /// Cost of a remembered origin in the budget, in bytes (M3.5).
 const ORIGIN_COST: u64 = 64;
@@ -10,39 +10,29 @@ const ORIGIN_COST: u64 = 64;
 /// The highest accepted sequence number of each other node. The node's own is in the channel.
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct VersionVector {
-    latest: BTreeMap<NodeId, Latest>,
+    pub(super) latest: BTreeMap<NodeId, Latest>,
     /// Messages of forgotten origins count as accepted up to this time stamp (S2.2).
-    floor: u64,
+    pub(super) floor: u64,
 }
 
 #[derive(Clone, Copy, Debug, Hash)]
-struct Latest {
+pub(super) struct Latest {
     /// The lowest number that was recorded.
-    first: u64,
-    seq: u64,
-    ts: u64,
+    pub(super) first: u64,
+    pub(super) seq: u64,
+    pub(super) ts: u64,
 }
 
 impl VersionVector {
     /// Whether a message was accepted before, or counts as accepted.
     pub(crate) fn contains(&self, origin: NodeId, seq: u64, ts: u64) -> bool {
-        if self.alias_of(origin).is_some_and(|alias| seq <= alias.seq) {
+        if self.ext_contains_as_alias(origin, seq) {
             return true;
         }
         match self.latest.get(&origin) {
             Some(newest) => seq <= newest.seq, // S1.1
             None => ts <= self.floor,
         }
-    }
-
-    /// The numbers of an origin's padded id, or of its full id if it is padded.
-    fn alias_of(&self, origin: NodeId) -> Option<&Latest> {
-        let padded = origin.padded()?;
-        if origin != padded {
-            return self.latest.get(&padded);
-        }
-        let (full, numbers) = self.latest.range(NodeId(padded.0 + 1)..).next()?;
-        (full.padded() == Some(padded)).then_some(numbers)
     }
 
     /// Records an accepted message. With more than `most` origins, it forgets the one that was idle
@@ -72,34 +62,10 @@ impl VersionVector {
         self.latest.get(&origin).map(|newest| newest.seq)
     }
 
-    /// The time stamp of the newest accepted message of an origin, if it is remembered.
-    pub(crate) fn latest_ts(&self, origin: NodeId) -> Option<u64> {
-        self.latest.get(&origin).map(|newest| newest.ts)
-    }
-
-    /// The lowest and the highest recorded number of the origin whose ids have this server.
-    pub(crate) fn numbers_of(&self, server: u64) -> Option<(u64, u64)> {
-        let (origin, numbers) = self
-            .latest
-            .range(NodeId(u128::from(server) << 80)..)
-            .next()?;
-        (EntryId::new(*origin, 0).server == server).then_some((numbers.first, numbers.seq))
-    }
-
-    /// The lowest recorded number of each origin.
-    pub(crate) fn firsts(&self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.latest.iter().map(|(origin, it)| (*origin, it.first))
-    }
-
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, u64)> {
         self.latest
             .iter()
             .map(|(origin, newest)| (*origin, newest.seq))
-    }
-
-    /// The time of the newest message of any forgotten origin.
-    pub(crate) fn floor(&self) -> u64 {
-        self.floor
     }
 
     /// Number of remembered origins.

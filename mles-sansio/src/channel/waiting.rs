@@ -3,23 +3,21 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 
-use crate::api::{ConnId, Record};
-use crate::channel::Position;
-use crate::history::IdRange;
+use crate::types::{ConnId, Position, Record};
 
-/// The members of a channel that wait for the upstream's history or for the archive (W1.1).
+/// The members of a channel that wait for the upstream's history (W1.1).
 ///
 /// Waits are short and channels live long, so this takes no memory on the heap between waits.
 #[derive(Clone, Debug, Default, Hash)]
-pub(crate) struct Waiting(Option<Box<Waits>>);
+pub(crate) struct Waiting(pub(super) Option<Box<Waits>>);
 
 #[derive(Clone, Debug, Default, Hash)]
-struct Waits {
+pub(super) struct Waits {
     /// Each member with the length of `evicted` at the start of its wait. There is at least one.
-    members: BTreeMap<ConnId, usize>,
+    pub(super) members: BTreeMap<ConnId, usize>,
     /// Entries evicted since the first of these members began to wait (W1.3). The number is the
     /// length of this map before the insertion.
-    evicted: BTreeMap<Position, (usize, Option<Record>)>,
+    pub(super) evicted: BTreeMap<Position, (usize, Option<Record>)>,
     cost: u64,
 }
 
@@ -58,37 +56,14 @@ impl Waiting {
         }
     }
 
-    /// All evicted entries.
-    pub(super) fn evicted(&self) -> impl Iterator<Item = &Record> {
-        self.evicted_after(0)
-    }
-
     /// The entries that were evicted while this member waited (W1.3).
     pub(super) fn evicted_during(&self, conn: ConnId) -> impl Iterator<Item = &Record> {
         let before = self.0.as_ref().and_then(|waits| waits.members.get(&conn));
         self.evicted_after(*before.unwrap_or(&usize::MAX))
     }
 
-    /// The other evicted entries, which are kept only for members that have waited longer.
-    pub(super) fn evicted_before(&self, conn: ConnId) -> impl Iterator<Item = &Record> {
-        self.0.iter().flat_map(move |waits| {
-            let count = waits.members.get(&conn).copied().unwrap_or(usize::MAX);
-            let evicted = waits.evicted.values();
-            evicted.filter_map(move |(before, entry)| entry.as_ref().filter(|_| *before < count))
-        })
-    }
-
-    fn evicted_after(&self, count: usize) -> impl Iterator<Item = &Record> {
+    pub(super) fn evicted_after(&self, count: usize) -> impl Iterator<Item = &Record> {
         let evicted = self.0.iter().flat_map(|waits| waits.evicted.values());
         evicted.filter_map(move |(before, entry)| entry.as_ref().filter(|_| *before >= count))
-    }
-
-    /// Removes the entries of a range. Their cost and their numbers stay until the wait is over.
-    pub(super) fn delete(&mut self, range: IdRange) {
-        if let Some(waits) = &mut self.0 {
-            for (_, record) in waits.evicted.values_mut() {
-                record.take_if(|it| range.contains(it.id()));
-            }
-        }
     }
 }

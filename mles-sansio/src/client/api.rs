@@ -4,7 +4,7 @@ use core::fmt;
 use core::time::Duration;
 
 use super::{Device, HistoryOptions};
-use crate::api::{Frame, Key, Kind, Name};
+use crate::types::{Frame, Key, Kind, Name};
 
 /// Settings of a [`Client`](super::Client).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -4,8 +4,8 @@ use alloc::string::String;
 use core::fmt;
 
 use super::Client;
-use crate::api::Frame;
-use crate::wire::device::{DEVICE_BYTES, PERSON_BYTES};
+use crate::ext::wire::device::{DEVICE_BYTES, PERSON_BYTES};
+use crate::types::Frame;
 use crate::wire::{header, json};
 
 /// The header fields `device` and `person`.

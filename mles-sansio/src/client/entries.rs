@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 
 use super::history::History;
 use super::{Advance, ClientConfig};
-use crate::api::{EntryId, Frame, Seed, Sent};
-use crate::wire::envelope::Envelope;
+use crate::envelope::Envelope;
+use crate::types::{EntryId, Frame, Seed, Sent};
 use crate::wire::header::{self, HEADER_MAX};
 
 /// The state under one token.

@@ -8,9 +8,9 @@ use super::newest::Newest;
 use super::notices::{Notice, ReplayFacts};
 use super::session::Stage;
 use super::{Advance, Client, ClientNotice, ClientOutput, Goodbye, Position, State};
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{Frame, Instant};
-use crate::wire::envelope::Envelope;
+use crate::envelope::Envelope;
+use crate::types::limits::NUMBER_MAX;
+use crate::types::{Frame, Instant};
 
 /// Which messages of the past a client wants. By default, it gets the server's usual replay on its
 /// first connection, and every missed message on later connections.

@@ -3,7 +3,7 @@
 use core::time::Duration;
 
 use super::Goodbye;
-use crate::api::{ConnId, Frame, Name};
+use crate::types::{ConnId, Frame, Name};
 
 /// One thing that the client has to know.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

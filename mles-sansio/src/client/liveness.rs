@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::session::Stage;
 use super::{Client, ClientOutput, Goodbye, State};
-use crate::api::{ConnId, Instant, Now};
+use crate::types::{ConnId, Instant, Now};
 
 /// Signs of life from the server.
 #[derive(Clone, Debug)]

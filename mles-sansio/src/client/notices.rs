@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::position::parse_state;
-use crate::api::Frame;
 use crate::history::{IdRange, Retention};
+use crate::types::Frame;
 use crate::wire::json::{self, Value};
 
 /// What the answer says about the replay.

@@ -5,9 +5,9 @@ use alloc::string::String;
 use core::ops::Range;
 
 use super::{Advance, ClientNotice, Delivery, Refusal};
-use crate::api::{ConnId, Frame};
+use crate::envelope::Envelope;
 use crate::history::IdRange;
-use crate::wire::envelope::Envelope;
+use crate::types::{ConnId, Frame};
 
 /// One thing for the runtime to do. The runtime executes outputs in order.
 ///

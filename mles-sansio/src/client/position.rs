@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use super::sent_runs::SentRuns;
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{EntryId, Name};
-use crate::wire::envelope::Envelope;
+use crate::envelope::Envelope;
+use crate::types::limits::NUMBER_MAX;
+use crate::types::{EntryId, Name};
 use crate::wire::json::{self, Value};
 
 /// How far a program has read a channel. A client that starts from a position receives the messages

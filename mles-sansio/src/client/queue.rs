@@ -3,7 +3,7 @@
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
-use crate::api::{Frame, Instant};
+use crate::types::{Frame, Instant};
 
 /// Messages in sending order, numbered from the first that the client ever sent.
 #[derive(Clone, Debug, Default)]

@@ -6,8 +6,8 @@ use super::notices::{self, promises_reports};
 use super::session::Stage;
 use super::{Client, ClientOutput, Goodbye, State};
 use crate::access::Rights;
-use crate::api::{Frame, Instant};
-use crate::wire::envelope::{self, Enveloped};
+use crate::envelope::{self, Enveloped};
+use crate::types::{Frame, Instant};
 use crate::wire::header;
 
 impl Client {

@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use super::session::Stage;
 use super::{Client, ClientNotice, ClientOutput, End, Goodbye, State, close_codes};
-use crate::api::{ConnId, Instant, Name, micros};
+use crate::types::{ConnId, Instant, Name, micros};
 use crate::wire::header;
 
 impl Client {

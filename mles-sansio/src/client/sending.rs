@@ -6,7 +6,7 @@ use super::matching::recent_frames::RecentFrame;
 use super::queue::cost;
 use super::session::Stage;
 use super::{Client, ClientOutput, Refusal, State, digest};
-use crate::api::{Frame, Instant};
+use crate::types::{Frame, Instant};
 
 impl Client {
     /// Whether a message would be accepted for sending now.

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use crate::api::Sent;
-use crate::api::limits::NUMBER_MAX;
+use crate::types::Sent;
+use crate::types::limits::NUMBER_MAX;
 
 /// Runs that neither overlap nor touch. The most recently extended run is the last one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -10,8 +10,8 @@ use super::liveness::Liveness;
 use super::matching::recent_frames::{RecentFrame, RecentFrames, Seen};
 use super::matching::replay::{Replay, ReplayedFrame};
 use super::{Age, Client, ClientConfig, ClientNotice, ClientOutput, Delivery, State, digest};
-use crate::api::{ConnId, Frame, Instant, Kind, Name};
-use crate::wire::envelope::Envelope;
+use crate::envelope::Envelope;
+use crate::types::{ConnId, Frame, Instant, Kind, Name};
 use crate::wire::header;
 
 /// The state of an open connection.

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::notices::StorageReport;
 use super::{Client, ClientOutput, State};
-use crate::api::{Frame, Instant};
+use crate::types::{Frame, Instant};
 
 /// Which own messages await a report. All numbers are indexes in the queue.
 #[derive(Clone, Debug, Default)]

@@ -1,6 +1,7 @@
 //! Events of an open connection, as the part that owns it gets them.
 
-use crate::api::{Ending, Fault, Frame, Violation};
+use crate::api::{Ending, Fault};
+use crate::types::{Frame, Violation};
 
 /// The variants are those of [`Event`](crate::Event), which explains them.
 #[derive(Debug)]
@@ -33,15 +34,5 @@ impl Fault {
             Self::Protocol => Violation::Protocol,
             Self::NoRoom => Violation::NoRoom, // M4.6
         }
-    }
-}
-
-impl ConnEvent {
-    /// Whether the other end has sent something.
-    pub(crate) fn is_sign_of_life(&self) -> bool {
-        matches!(
-            self,
-            Self::Frame(_) | Self::Heard | Self::Pong | Self::Closed(Ending::CloseFrame(_))
-        )
     }
 }

@@ -3,59 +3,42 @@
 use core::time::Duration;
 
 use super::{Context, Deadline};
-use crate::api::{GroupId, Notice, micros};
+use crate::api::Notice;
+use crate::types::micros;
 
 impl Context {
     /// Deletes the channel that was unused longest, if its history has expired (L1.3), and arms the
     /// timer again.
     pub(crate) fn expire_history(&mut self) {
         self.expiry_at = None;
-        if let Some((last, group)) = self.channels.oldest_idle()
-            && self.time_left(last) == 0
-        {
-            if self.needs_renewal(group) {
-                let now = self.clock.counter();
-                self.channels
-                    .update(group, |channel| channel.archive.renewed_at = now);
-                // A renewal that gains no time would be due again at once.
-                if last == now {
-                    let at = self.now.mono + Duration::from_micros(EXPIRY_CHECK_INTERVAL);
-                    return self
-                        .out
-                        .timers
-                        .reset(&mut self.expiry_at, Some(at), Deadline::Expiry);
+        let oldest = self.channels.oldest_idle();
+        let Some((last, group)) = oldest.filter(|(last, _)| self.time_left(*last) == 0) else {
+            return self.arm_expiry();
+        };
+
+        match self.ext_renew(group) {
+            // A renewal that gains no time would be due again at once.
+            Some(renewed) if renewed == last => {
+                let at = self.now.mono + Duration::from_micros(EXPIRY_CHECK_INTERVAL);
+                return self
+                    .out
+                    .timers
+                    .reset(&mut self.expiry_at, Some(at), Deadline::Expiry);
+            }
+            Some(_) => {}
+            None => {
+                if let Some(channel) = self.channels.forget(group) {
+                    self.out.notice(Notice::Expired { channel });
                 }
-            } else if let Some(channel) = self.channels.forget(group) {
-                self.out.notice(Notice::Expired { channel });
             }
         }
         self.arm_expiry();
     }
 
-    /// The running time until a channel expires that has been unused from this position on.
-    fn time_left(&self, position: u64) -> u64 {
-        // Without the history extension, positions follow the clock, even backwards.
-        let now = match self.config.archive {
-            Some(_) => self.clock.counter(),
-            None => self.now.unix,
-        };
-        let expiry = micros(self.config.history_expiry);
-        let by_position = position.saturating_add(expiry).saturating_sub(now);
-        by_position.max(expiry.saturating_sub(self.clock.age_of(position)))
-    }
-
-    fn needs_renewal(&self, group: GroupId) -> bool {
-        let Some(channel) = self.channels.get(group) else {
-            return false;
-        };
-        // Y3.4: the counter may have jumped over the extra time of a personal channel.
-        let lifetime = micros(self.config.history_expiry).saturating_add(channel.extra_time());
-        let is_young = self.clock.age_of(channel.last_ts) < lifetime;
-
-        // V5.5: only a channel with a window is joined when a partition ends.
-        let keep = self.local_retention(group);
-        let is_kept = keep.is_some() && channel.last_ts >= self.expired_before(keep);
-        is_young || self.config.peering.key.is_some() && is_kept
+    /// The time until a channel expires whose last entry has this time stamp.
+    fn time_left(&self, ts: u64) -> u64 {
+        let expires = ts.saturating_add(micros(self.config.history_expiry));
+        self.ext_time_left(ts, expires.saturating_sub(self.now.unix))
     }
 
     /// Arms the timer for the channel that was unused longest, if there is one.

@@ -3,7 +3,8 @@
 use alloc::collections::VecDeque;
 
 use super::timers::Timers;
-use crate::api::{CloseReason, ConnId, Notice, Output, Stats, Violation};
+use crate::api::{CloseReason, Notice, Output, Stats};
+use crate::types::{ConnId, Violation};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sink {

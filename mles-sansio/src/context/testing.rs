@@ -3,8 +3,9 @@
 use alloc::vec::Vec;
 
 use super::{Context, Deadline, Sink};
-use crate::api::{Config, GroupId, NodeId, Output, Seed};
-use crate::channel::MemberKind;
+use crate::api::{Config, Output};
+use crate::channel::ext::MemberKind;
+use crate::types::{GroupId, NodeId, Seed};
 
 impl Context {
     /// The context of node 1, in which alice is a member of the channel `room`.

@@ -6,7 +6,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Deadline;
-use crate::api::Instant;
+use crate::types::Instant;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timers(BTreeSet<(Instant, Deadline)>);
@@ -58,8 +58,8 @@ impl Timers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::ConnId;
     use crate::context::Work;
+    use crate::types::ConnId;
 
     const fn at(micros: u64) -> Instant {
         Instant::from_micros(micros)

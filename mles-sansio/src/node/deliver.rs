@@ -2,11 +2,11 @@
 
 use alloc::collections::BTreeSet;
 
-use super::Node;
-use super::ext::deletion::Cause;
-use crate::api::{BridgeId, CloseReason, ConnId, GroupId, NodeId, Notice, Output};
+use super::{Node, ext};
+use crate::api::{CloseReason, Notice, Output};
 use crate::channel::accept::{Accepted, NewMessage};
 use crate::session::Joiner;
+use crate::types::{ConnId, GroupId, NodeId};
 use crate::wire::header;
 
 impl Node {
@@ -16,30 +16,28 @@ impl Node {
         let conn = joiner.conn;
         let uid = joiner.uid.clone();
         let channel = joiner.channel.clone();
-        let who = joiner.who();
-        let is_watcher = joiner.is_watcher();
-        let group = self.sessions.open_channel(&mut self.cx, &joiner);
-        let push = self.prepare_push(group, &mut joiner);
+        let is_announced = !joiner.ext_is_silent();
 
-        let is_refilling = joiner.wants_history() && self.needs_refill(group); // V4.4
-        let waits = is_refilling || !self.peering.links.is_synced(group); // W1.1
+        let group = self.sessions.open_channel(&mut self.cx, &joiner);
+        let extras = self.ext_before_join(group, &mut joiner);
+
+        // The replay has to wait while the channel lacks the upstream's history.
+        let waits = extras.ext_waits() || !self.peering.links.is_synced(group); // W1.1
         self.sessions.join(&mut self.cx, group, joiner, waits);
-        if is_refilling {
-            self.refill(group);
-        }
-        let sent = push.and_then(|request| self.subscribe(conn, &uid, group, request));
+        let ext = self.ext_after_join(conn, &uid, group, extras);
         self.peering.links.join_upstream(&mut self.cx, group); // C1.1
 
-        // Q4.1
-        if !is_watcher {
+        // The announcement is a message like any other.
+        if is_announced {
+            let frame = header::announcement(&uid, &channel);
             let announcement = NewMessage {
                 uid: uid.clone(),
-                frame: header::announcement(&uid, &channel),
-                sent,
-                who,
+                frame,
+                ext,
             };
             self.accept(group, announcement, Sender::Joiner(conn)); // J3.3, J3.5
         }
+
         self.cx.out.emit(Output::Resume { conn, link: false });
         self.cx.out.notice(Notice::Joined { conn, uid, channel });
     }
@@ -47,15 +45,11 @@ impl Node {
     /// Gives a message its number, stores it and distributes it (M1.1, M1.4).
     pub(super) fn accept(&mut self, group: GroupId, message: NewMessage, sender: Sender) {
         let cx = &mut self.cx;
+        let ext = cx.ext.ext_counters(cx.now.unix);
         let accepted = cx.channels.update(group, |channel| {
-            channel.accept_own(
-                (&mut cx.clock, cx.now.unix),
-                cx.node_id,
-                message,
-                &mut cx.stamps,
-                &cx.config,
-            )
+            channel.accept_own(message, cx.node_id, cx.now.unix, &cx.config, ext)
         });
+
         match accepted {
             Some(Ok(accepted)) => self.distribute(group, accepted, sender),
             Some(Err(message)) => {
@@ -68,42 +62,37 @@ impl Node {
 
     /// Distributes an accepted message to everybody except its sender.
     pub(super) fn distribute(&mut self, group: GroupId, accepted: Accepted, sender: Sender) {
-        // Members with a token use the entries extension. All others are plain members.
-        let author_has_token = self.send_envelopes(group, &accepted, sender);
-        // The sender is left out (M1.2).
-        let except = sender.member().filter(|_| !author_has_token);
-        if accepted.plain_members > usize::from(except.is_some()) && !accepted.is_repeat {
+        // Some members get the message in another form, and are in another group.
+        let is_sender_in_other_group = self.ext_send_other_forms(group, &accepted, sender);
+
+        let except = sender.member().filter(|_| !is_sender_in_other_group); // M1.2
+        if accepted.recipients > usize::from(except.is_some()) {
+            let frames = accepted.frames;
             self.cx.out.emit(Output::Broadcast {
                 group,
                 except,
-                frames: accepted.frames,
+                frames,
             });
         }
-        self.note_accepted(group);
-        let mut late_edit = None;
-        if let Some(record) = accepted.record {
-            late_edit = self.late_edit(group, &record);
-            let (cx, links) = (&mut self.cx, &mut self.peering.links);
-            let link = sender.link();
-            links.mark_ready(cx, group, &record, link, &accepted.dropped); // S1.2
-            // Extensions
-            if !accepted.is_repeat {
-                self.bridges.send(cx, group, &record, sender.bridge());
-                self.subscribers.accept(cx, group, &record, link.is_some());
-                self.send_to_observers(group, &record, accepted.readers);
-                if self.cx.config.report_messages && !matches!(sender, Sender::Caller) {
-                    self.report_message(group, &record);
-                }
-            }
-            self.emit_store(group, record, accepted.stored, link);
+        self.ext_note_accepted(group);
+
+        // Each link takes the message from the history when it next writes.
+        if let Some(record) = &accepted.record {
+            let links = &mut self.peering.links;
+            links.mark_ready(
+                &mut self.cx,
+                group,
+                record,
+                sender.link(),
+                &accepted.dropped,
+            ); // S1.2
         }
-        self.release_stubs(group, accepted.readers);
+        let extras = self.ext_pass_on(group, accepted.record, sender, accepted.ext);
+
         if accepted.waiting_costs_too_much {
             self.sessions.end_waiting(&mut self.cx, &[group]); // W1.5
         }
-        if let Some(deletion) = late_edit {
-            self.delete(deletion, Cause::Local); // V11.2
-        }
+        self.ext_after_delivery(extras);
     }
 
     /// Replaces the node id, because the next sequence number on a channel would be invalid. In
@@ -122,8 +111,10 @@ impl Node {
         cx.channels.start_new_origin(cx.node_id, origins);
         self.node_id_changes += 1;
         cx.node_id = NodeId::nth(&cx.seed, self.node_id_changes);
-        let (root, hops) = (cx.node_id, 0);
-        cx.out.notice(Notice::Root { root, hops });
+        cx.out.notice(Notice::Root {
+            root: cx.node_id,
+            hops: 0,
+        });
     }
 }
 
@@ -134,30 +125,20 @@ pub(crate) enum Sender {
     /// The message is the announcement of this session.
     Joiner(ConnId),
     Link(ConnId),
-    Bridge(BridgeId),
-    /// A client without a session.
-    Caller,
-    /// The message is an upload of this session's client.
-    Uploader(ConnId),
+    Ext(ext::Sender),
 }
 
 impl Sender {
     pub(super) fn member(self) -> Option<ConnId> {
         match self {
-            Self::Session(conn) | Self::Joiner(conn) | Self::Uploader(conn) => Some(conn),
-            Self::Link(_) | Self::Bridge(_) | Self::Caller => None,
+            Self::Session(conn) | Self::Joiner(conn) => Some(conn),
+            Self::Link(_) => None,
+            Self::Ext(ext) => ext.ext_member(),
         }
     }
 
-    fn link(self) -> Option<ConnId> {
+    pub(super) fn link(self) -> Option<ConnId> {
         let Self::Link(conn) = self else { return None };
         Some(conn)
-    }
-
-    fn bridge(self) -> Option<BridgeId> {
-        let Self::Bridge(bridge) = self else {
-            return None;
-        };
-        Some(bridge)
     }
 }

@@ -23,10 +23,11 @@ use core::hash::Hash;
 
 use siphasher::sip128::{Hasher128, SipHasher24};
 
-use crate::api::Now;
+use crate::node::Node;
+use crate::types::Now;
+
 #[cfg(debug_assertions)]
 use crate::context::Deadline;
-use crate::node::Node;
 
 impl Node {
     /// A hash of the protocol state: nodes with the same digest react to the same events in the
@@ -40,17 +41,17 @@ impl Node {
         let mut hasher = SipHasher24::new();
         (self.cx.node_id, self.cx.shutting_down).hash(&mut hasher);
         self.sessions.hash(now.mono, &mut hasher);
-        self.bridges.hash(&mut hasher);
-        self.subscribers.hash(now.mono, &mut hasher);
-        self.silence.hash(now.mono, &mut hasher);
+        self.ext.bridges.hash(&mut hasher);
+        self.ext.subscribers.hash(now.mono, &mut hasher);
+        self.ext.silence.hash(now.mono, &mut hasher);
         self.cx.channels.hash(now.mono, &mut hasher);
-        self.cx.deletions.hash(&mut hasher);
-        self.cx.buckets.hash(now.mono, &mut hasher);
-        self.cx.blocks.hash(now.mono, &mut hasher);
+        self.cx.ext.deletions.hash(&mut hasher);
+        self.cx.ext.buckets.hash(now.mono, &mut hasher);
+        self.cx.ext.blocks.hash(now.mono, &mut hasher);
         self.peering.hash(now.mono, &mut hasher);
         let expiry = self.cx.expiry_at.map(|at| at.micros_since(now.mono));
         expiry.hash(&mut hasher);
-        let mut clock = self.cx.clock.clone();
+        let mut clock = self.cx.ext.clock.clone();
         clock.observe(now);
         clock.peek().wrapping_sub(now.unix).hash(&mut hasher);
         hasher.finish128().as_u128()
@@ -62,22 +63,22 @@ impl Node {
     pub(crate) fn check(&self) {
         let size = self.sessions.connections().len()
             + self.peering.links.nodes().len()
-            + self.bridges.connections()
-            + self.subscribers.count()
+            + self.ext.bridges.connections()
+            + self.ext.subscribers.count()
             + self.cx.channels.len();
         // The interval is a power of two, because the size itself can keep pace with the events.
         if size > 64 && !self.events.is_multiple_of(1 << size.ilog2()) {
             return;
         }
 
-        self.subscribers.check(&self.cx);
+        self.ext.subscribers.check(&self.cx);
         let (members, cost) = self.cx.channels.check();
         let members = members + self.sessions.feed_count();
         assert_eq!(members, self.cx.out.stats.sessions, "invariant 1: members");
         assert_eq!(cost, self.cx.channels.cost(), "invariant 5");
         let needed = self.sessions.check(&self.cx)
             + self.peering.check(&self.cx.config.peering)
-            + self.bridges.check()
+            + self.ext.bridges.check()
             + usize::from(self.cx.expiry_at.is_some());
         let timers = self.cx.out.timers.iter();
         let armed = timers

@@ -1,7 +1,8 @@
 //! What a runtime can read of a node.
 
 use super::Node;
-use crate::api::{Config, ConnId, NodeId, Record, Stats};
+use crate::api::{Config, Stats};
+use crate::types::{NodeId, Record};
 
 impl Node {
     /// The node id, which is the origin of the messages that the node accepts.
@@ -27,30 +28,6 @@ impl Node {
         self.peering.links.nodes()
     }
 
-    /// The address at the other end of each link.
-    #[doc(hidden)]
-    pub fn link_sources(&self) -> impl Iterator<Item = (NodeId, crate::Source)> {
-        self.peering.links.sources()
-    }
-
-    /// The linked nodes that get no deletions from this node (V5.1).
-    #[doc(hidden)]
-    pub fn links_without_deletions(&self) -> impl Iterator<Item = NodeId> {
-        self.peering.links.nodes_without_deletions()
-    }
-
-    /// The node at the other end of a link; `None` if the connection is not a link.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn link(&self, conn: ConnId) -> Option<NodeId> {
-        self.peering.links.node(conn)
-    }
-
-    /// Turns on [`Config::store_history`] in a node that exists already.
-    pub fn begin_storing(&mut self) {
-        self.cx.config.store_history = true;
-    }
-
     /// The settings of the node.
     #[must_use]
     pub fn config(&self) -> &Config {
@@ -66,7 +43,7 @@ impl Node {
             opening: opening as u64 - self.cx.out.stats.sessions,
             channels: self.cx.channels.len() as u64,
             history_bytes: self.cx.channels.cost(),
-            bridge_connections: self.bridges.connections() as u64,
+            bridge_connections: self.ext_connections(),
             links: self.peering.links.nodes().len() as u64,
             upstreams: u64::from(self.peering.links.has_upstream()),
             hops: self.path().len() as u64,

@@ -1,32 +1,21 @@
 //! The three methods that every runtime calls.
 
 use super::{Node, ext};
-use crate::api::{Config, Input, Instant, Now, Outputs, Seed};
-use crate::bridge::Bridges;
-use crate::context::{Context, Deadline, Work};
+use crate::api::{Config, Input, Outputs};
+use crate::context::{Context, Deadline};
 use crate::peering::Peering;
-use crate::push::Subscribers;
 use crate::session::Sessions;
-use crate::silence::Watches;
+use crate::types::{Instant, Now, Seed};
 
 impl Node {
     /// A node without connections and channels.
     #[must_use]
     pub fn new(config: Config, seed: &Seed) -> Self {
-        let mut sessions = Sessions::default();
-        if let Some(archive) = &config.archive {
-            sessions.limit_catch_ups(archive.catch_up_bytes);
-        }
-
         Self {
-            sessions,
+            sessions: Sessions::new(&config),
             peering: Peering::default(),
-            bridges: Bridges::new(seed, &config.bridges),
-            subscribers: Subscribers::default(),
-            silence: Watches::default(),
+            ext: ext::ext_state(&config, seed),
             cx: Context::new(config, seed),
-            deletion_rates: ext::deletion::DeletionRates::default(),
-            quiet_until: Instant::default(),
             node_id_changes: 0,
             #[cfg(debug_assertions)]
             events: 0,
@@ -50,15 +39,6 @@ impl Node {
     /// When the next [`Event::Timeout`](crate::Event::Timeout) is due, and its purpose. The instant may be in the past.
     #[must_use]
     pub fn next_timeout(&self) -> Option<(Instant, Deadline)> {
-        if self.silence.awaits_start(&self.cx) {
-            return Some((Instant::default(), Deadline::Work(Work::Unfinished)));
-        }
-        let timer = self.cx.out.timers.next();
-        match self.subscribers.next_due() {
-            Some(at) if timer.is_none_or(|(other, _)| at < other) => {
-                Some((at, Deadline::Work(Work::Notification)))
-            }
-            Some(_) | None => timer,
-        }
+        self.ext_next_timeout(self.cx.out.timers.next())
     }
 }

@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{DialFault, Instant, Notice, Output, PeerId, PeeringConfig, Seed, Trouble};
+use crate::api::{DialFault, Notice, Output, PeeringConfig, Trouble};
 use crate::context::{Deadline, Sink};
+use crate::types::{Instant, PeerId, Seed};
 
 /// Looks for an upstream, and for other trees to merge with.
 #[derive(Clone, Debug, Default)]

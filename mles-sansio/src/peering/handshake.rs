@@ -3,14 +3,14 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::links::link::{CLOCK_SKEW_MAX, Link, LinkEnd};
-use super::{Dialed, Effect, PATH_MAX, Peering};
-use crate::api::{
-    CloseReason, ConnId, Frame, Nonces, Notice, Output, PeerId, Source, Trouble, Violation,
-};
+use super::links::ext;
+use super::links::link::{CLOCK_SKEW_MAX, Link};
+use super::{Dialed, PATH_MAX, Peering};
+use crate::api::{CloseReason, Notice, Output, Trouble};
 use crate::context::{Context, Deadline};
+use crate::types::{ConnId, Frame, Nonces, PeerId, Source, Violation};
 use crate::wire::auth;
-use crate::wire::link_frame::{self, Handshake, LinkFrame, Offers};
+use crate::wire::link_frame::{self, Handshake, LinkFrame};
 
 /// The channel name in this node's handshakes. It joins nothing (O1.2).
 const CHANNEL: &str = "mles";
@@ -28,10 +28,13 @@ impl Peering {
             Ok(good) => good,
             Err(violation) => return cx.out.close_for_violation(conn, violation),
         };
+
         self.send_handshake(cx, conn, nonces, false);
         if handshake.probe {
             return cx.out.close(conn, CloseReason::Unneeded); // O1.10
         }
+
+        // A node that dials again has lost its earlier link, even if this end has not noticed that.
         let upstream = self.links.upstream;
         let links = self.links.by_conn.iter();
         let stale: Vec<ConnId> = links
@@ -41,6 +44,7 @@ impl Peering {
         for stale in stale {
             self.close_for_violation(cx, stale, Violation::LinkReplaced); // O1.6
         }
+
         self.open_link(cx, conn, &handshake, None, source);
     }
 
@@ -87,11 +91,7 @@ impl Peering {
         if handshake.uid == cx.node_id {
             return Err(Violation::PeerLoop);
         }
-        let compares_clocks = handshake
-            .offers
-            .counter
-            .and(Offers::of_node(cx).counter)
-            .is_none(); // V8.5
+        let compares_clocks = !handshake.ext.ext_shares_counter(cx);
         if compares_clocks && handshake.ts.saturating_add(CLOCK_SKEW_MAX) < cx.now.unix {
             return Err(Violation::PeerClockBehind);
         }
@@ -115,13 +115,7 @@ impl Peering {
             ts: cx.now.unix,
             max: cx.config.peering.max_payload,
             probe,
-            offers: match probe {
-                true => Offers {
-                    counter: Offers::of_node(cx).counter,
-                    ..Offers::default()
-                },
-                false => Offers::of_node(cx),
-            },
+            ext: ext::ext_offers(cx, probe),
         };
         let frames = LinkFrame::Handshake(handshake).compose().into();
         cx.out.emit(Output::Send { conn, frames });
@@ -153,13 +147,16 @@ impl Peering {
         self.send_handshake(cx, conn, nonces, probe);
     }
 
+    /// Decides whether a dialed connection becomes the link to a new upstream (U1, G1).
     pub(super) fn handle_handshake_reply(
         &mut self,
         cx: &mut Context,
         dialed: Dialed,
         frame: &Frame,
     ) {
-        let (conn, peer, probe) = (dialed.conn, dialed.peer, dialed.probe);
+        let Dialed {
+            conn, peer, probe, ..
+        } = dialed;
         let handshake = match self.check_handshake(cx, dialed.nonces, frame) {
             Ok(handshake) => handshake,
             Err(violation) => {
@@ -168,8 +165,8 @@ impl Peering {
                 return self.close_for_violation(cx, conn, violation);
             }
         };
-        let root = handshake.path.first().copied().unwrap_or(handshake.uid);
-        let is_below = handshake.path.contains(&cx.node_id);
+
+        // The peer may be the current upstream, under another address.
         let above = self.links.upstream_link().map(|link| link.node_id);
         if above == Some(handshake.uid) {
             if probe {
@@ -182,23 +179,30 @@ impl Peering {
                 self.close_for_violation(cx, former, Violation::LinkReplaced);
             }
         }
-        let end = self.end_for_merge(cx, handshake.uid, root);
-        let wanted = end.is_some() && self.dialer.is_listed(peer);
-        if probe || is_below || !wanted {
-            if is_below || end.is_none() && self.keeps_apart(cx, root) {
-                self.dialer.mark_same_tree(&mut self.situation(cx), peer);
-            }
+
+        // A link to a node below, or to another node of the own tree, would close a ring.
+        let root = handshake.path.first().copied().unwrap_or(handshake.uid);
+        let is_below = handshake.path.contains(&cx.node_id);
+        let is_needed = self.needs_link(cx, handshake.uid, root);
+        let is_wanted = is_needed && !is_below && self.dialer.is_listed(peer);
+        if is_below || !is_needed && self.keeps_apart(cx, root) {
+            self.dialer.mark_same_tree(&mut self.situation(cx), peer);
+        }
+
+        // A probe only asks for the root. If it finds another tree, the node dials again for a link.
+        if probe || !is_wanted {
             self.close(cx, conn, CloseReason::Unneeded);
-            if probe && !is_below && wanted {
+            if is_wanted {
                 self.dialer.dial_other_tree(&mut self.situation(cx), peer); // G1.2
             }
             return;
         }
+
         self.end_handshake(cx, conn);
         self.dialer.dial_succeeded(&mut self.situation(cx), peer);
         self.open_link(cx, conn, &handshake, Some(peer), dialed.source);
-        if end == Some(LinkEnd::Upper) {
-            self.turn_link(cx, conn); // G2.2
+        if self.ext_turns_new_link(cx, handshake.uid) {
+            self.turn_link(cx, conn);
             return self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
         }
         self.set_upstream(cx, conn);
@@ -244,24 +248,18 @@ impl Peering {
             scan: None,
             writing: false,
             retained_bytes: 0,
-            counter: None,
-            deletions: None,
-            names: None,
-            repair: None,
-            outgoing_parts: Default::default(),
-            incoming_parts: Default::default(),
-            catch_ups: Default::default(),
-            pause: Default::default(),
+            ext: Default::default(),
         };
-        self.links.start_extensions(cx, &mut link, handshake.offers);
+
+        self.links.ext_open(cx, &mut link, handshake.ext);
         if link.has_work() {
             self.links.pending.insert(conn);
         }
         self.links.by_conn.insert(conn, link);
-        self.links.effects.push_back(Effect::LinkOpened);
+        self.links.ext_after_open();
+
         cx.out.stats.links_opened += 1;
-        let link = true;
-        cx.out.emit(Output::Resume { conn, link });
+        cx.out.emit(Output::Resume { conn, link: true });
         cx.out.notice(Notice::Linked {
             conn,
             node: handshake.uid,

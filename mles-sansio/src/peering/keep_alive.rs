@@ -1,8 +1,9 @@
 //! Keep-alive of links (spec: U1.6, R1.6).
 
 use super::Peering;
-use crate::api::{CloseReason, ConnId, Output, Violation};
+use crate::api::{CloseReason, Output};
 use crate::context::{Context, Deadline};
+use crate::types::{ConnId, Violation};
 
 impl Peering {
     /// Pings the upstream at once: its path may be outdated because it is dead (R1.6).
@@ -31,8 +32,9 @@ impl Peering {
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return;
         };
-        if link.pause.is_active {
-            link.last_heard = cx.now.mono; // V5.8
+        // While an extension has stopped reading from the link, nothing can be heard.
+        if link.ext_is_paused() {
+            link.last_heard = cx.now.mono;
         }
         link.suspected_at = link.suspected_at.filter(|asked| link.last_heard <= *asked);
         let timeout = cx.config.peering.suspect_timeout;
@@ -51,8 +53,8 @@ impl Peering {
             .timers
             .arm(link.keep_alive_at, Deadline::KeepAlive(conn));
         cx.out.emit(Output::Ping { conn });
-        self.links.share_counter_on(cx, conn);
-        self.links.check_fetch_deadline(cx, conn);
+        self.links.ext_share_counter_on(cx, conn);
+        self.links.ext_check_fetch_deadline(cx, conn);
     }
 }
 

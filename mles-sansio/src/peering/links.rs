@@ -3,14 +3,11 @@
 //! This layer does not open, turn or close links. If the other end breaks a rule, it returns an
 //! error.
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-use crate::api::{ConnId, GroupId, Instant, NodeId};
 use crate::context::Context;
-use crate::history::{Backlog, Copies, Deletion, Loss};
-use crate::wire::prefix_frame::Prefixes;
+use crate::types::{ConnId, GroupId, Instant, NodeId};
 
 mod channel_sync;
 pub(crate) mod ext;
@@ -23,9 +20,10 @@ mod outgoing;
 mod recheck;
 
 use channel_sync::ChannelSync;
-pub use ext::counter::PeerClock;
 use link::Link;
 use recheck::RecheckQueue;
+
+pub(super) use join::Join;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links {
@@ -42,40 +40,18 @@ pub(crate) struct Links {
     recheck_armed: Option<Instant>,
     pub(super) effects: VecDeque<Effect>,
 
-    // Extensions
-    /// The prefixes that this node needs from its upstream, for itself and the nodes below (Z5.2).
-    prefixes: Prefixes,
-    /// Whether a node below has asked for a prefix.
-    pub(crate) is_asked_for_names: bool,
-    /// Whether a survey has failed since the surveys were last repeated.
-    has_failed_survey: bool,
-    backlog: Backlog,
-    former_peers: ext::repair::FormerPeers,
+    pub(crate) ext: ext::State,
 }
 
 /// What the other parts of the node have to know.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Effect {
-    /// The channel may have got its first user, here or below, or lost its last one.
-    UseChanged(GroupId),
     /// The channel has the upstream's history, or can't get it.
     Synced(GroupId),
     /// No channel can get history from an upstream any more.
     UpstreamLost,
 
-    // Extensions
-    /// The upstream has named the channels of all prefixes, or can't do that.
-    NamesSettled,
-    LinkOpened,
-    LinkLost,
-    /// The upstream of this replica requires keys.
-    UpstreamClosed,
-    /// A deletion has arrived on this link.
-    Deletion(ConnId, Box<Deletion>),
-    /// This link cannot supply messages of a channel.
-    Hole(ConnId, GroupId, Box<Loss>),
-    /// The archive of this link has supplied what the own archive lacks.
-    Copies(ConnId, Box<Copies>),
+    Ext(ext::Effect),
 }
 
 impl Links {
@@ -83,29 +59,6 @@ impl Links {
     pub(crate) fn nodes(&self) -> impl ExactSizeIterator<Item = (NodeId, bool)> {
         let links = self.by_conn.iter();
         links.map(|(conn, link)| (link.node_id, self.upstream != Some(*conn)))
-    }
-
-    pub(crate) fn sources(&self) -> impl Iterator<Item = (NodeId, crate::Source)> {
-        self.by_conn
-            .values()
-            .map(|link| (link.node_id, link.source))
-    }
-
-    pub(crate) fn peer_clocks<'a>(
-        &'a self,
-        cx: &'a Context,
-    ) -> impl Iterator<Item = PeerClock> + 'a {
-        self.by_conn.values().map(|link| link.peer_clock(cx))
-    }
-
-    pub(crate) fn nodes_without_deletions(&self) -> impl Iterator<Item = NodeId> {
-        let links = self.by_conn.values();
-        links.filter_map(|link| link.deletions.is_none().then_some(link.node_id))
-    }
-
-    /// The node at the other end of a link.
-    pub(crate) fn node(&self, conn: ConnId) -> Option<NodeId> {
-        self.by_conn.get(&conn).map(|link| link.node_id)
     }
 
     pub(crate) fn has_upstream(&self) -> bool {

@@ -1,7 +1,9 @@
 use alloc::vec;
 
+use super::links::ext;
 use super::*;
 use crate::channel::accept::NewMessage;
+use crate::channel::ext::Author;
 use crate::context::Deadline;
 
 const LINK: ConnId = ConnId(1);
@@ -43,16 +45,15 @@ impl End {
         cx.channels.update(self.room, |it| {
             let (uid, frame, sent) = ("bob".into(), text.into(), None);
             it.accept_own(
-                (&mut cx.clock, cx.now.unix),
-                cx.node_id,
                 NewMessage {
                     uid,
                     frame,
-                    sent,
-                    who: None,
+                    ext: Author { sent, who: None },
                 },
-                &mut cx.stamps,
+                cx.node_id,
+                cx.now.unix,
                 &cx.config,
+                cx.ext.ext_counters(cx.now.unix),
             )
         });
     }
@@ -101,7 +102,10 @@ fn linked() -> (End, End) {
     upper.write_to(&mut lower);
     assert_eq!(lower.peering.path(), [NodeId(2)]);
     for end in [&mut lower, &mut upper] {
-        assert!(end.effects().contains(&Effect::LinkOpened));
+        assert!(
+            end.effects()
+                .contains(&Effect::Ext(ext::Effect::LinkOpened))
+        );
     }
     (lower, upper)
 }
@@ -112,7 +116,10 @@ fn a_channel_is_synced_after_the_history_of_the_upstream() {
     let (mut lower, mut upper) = linked();
     upper.say("hello");
     lower.write_to(&mut upper);
-    assert_eq!(upper.effects(), [Effect::UseChanged(upper.room)]);
+    assert_eq!(
+        upper.effects(),
+        [Effect::Ext(ext::Effect::UseChanged(upper.room))]
+    );
     assert!(!lower.effects().contains(&Effect::Synced(lower.room)));
     upper.write_to(&mut lower);
     assert_eq!(lower.accepted, [Frame::text("hello")]);
@@ -124,8 +131,11 @@ fn a_channel_is_synced_after_the_history_of_the_upstream() {
 fn only_the_lower_end_loses_its_upstream_with_the_link() {
     let (lower, upper) = linked();
     for (mut end, effects) in [
-        (lower, vec![Effect::UpstreamLost, Effect::LinkLost]),
-        (upper, vec![Effect::LinkLost]),
+        (
+            lower,
+            vec![Effect::UpstreamLost, Effect::Ext(ext::Effect::LinkLost)],
+        ),
+        (upper, vec![Effect::Ext(ext::Effect::LinkLost)]),
     ] {
         end.cx.out.take();
         end.handle(ConnEvent::Frame(Frame::text("not a frame of a link")));
@@ -170,7 +180,7 @@ fn a_dial_is_no_probe_if_the_upstream_is_lost_meanwhile() {
             peering.handle(cx, LINK, ConnEvent::Closed(Ending::Lost));
         }
         peering.start_handshake(cx, ConnId(2), PeerId(2), NONCES, Source(3));
-        let Some(LinkFrame::Handshake(handshake)) = wire::parse(&end.written()[0]) else {
+        let Some(LinkFrame::Handshake(handshake)) = link_frame::parse(&end.written()[0]) else {
             panic!("no handshake");
         };
         assert_eq!(handshake.probe, !is_lost);
@@ -189,7 +199,7 @@ fn a_busy_channel_leaves_room_for_another_in_a_batch() {
     let batch = upper.written();
     let is_other = |it| matches!(it, LinkFrame::Join { channel, .. } if &*channel == "other");
     assert!(batch.contains(&Frame::text("hello")));
-    assert!(batch.iter().filter_map(wire::parse).any(is_other));
+    assert!(batch.iter().filter_map(link_frame::parse).any(is_other));
 }
 
 /// S1.5

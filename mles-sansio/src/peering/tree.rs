@@ -2,43 +2,28 @@
 
 use alloc::vec::Vec;
 
-use super::links::link::{Control, LinkEnd};
+use super::links::link::Control;
 use super::{Effect, PATH_MAX, Peering};
-use crate::api::{CloseReason, ConnId, NodeId, Notice, Parting, Violation};
+use crate::api::{CloseReason, Notice, Parting};
 use crate::context::{Context, Deadline};
+use crate::types::{ConnId, NodeId, Violation};
 
 impl Peering {
     /// Whether a tree with this root is this node's own, or remains apart from it.
     pub(super) fn keeps_apart(&self, cx: &Context, root: NodeId) -> bool {
-        let own_root = self.root(cx.node_id);
-        root == own_root || root.is_backbone() && own_root.is_backbone() // G2.2
+        root == self.root(cx.node_id) || self.ext_stays_apart(cx, root)
     }
 
-    /// The end that this node takes on a new link with a peer whose tree has this root; `None` if
-    /// it does not need the link.
-    pub(super) fn end_for_merge(
-        &self,
-        cx: &Context,
-        peer: NodeId,
-        root: NodeId,
-    ) -> Option<LinkEnd> {
-        let Some(upstream) = self.links.upstream_link() else {
-            return Some(LinkEnd::Lower); // U1.1
-        };
+    /// Whether this node needs a link to a peer whose tree has this root.
+    pub(super) fn needs_link(&self, cx: &Context, peer: NodeId, root: NodeId) -> bool {
+        if self.links.upstream_link().is_none() {
+            return true; // U1.1
+        }
         // The roots that other nodes report are about to change (G1.6).
         if self.links.is_turning() {
-            return None;
+            return false;
         }
-        if peer.is_backbone() && !upstream.node_id.is_backbone() {
-            return Some(LinkEnd::Lower); // G2.4
-        }
-        if self.keeps_apart(cx, root) {
-            return None; // G1.3
-        }
-        match self.root(cx.node_id).is_backbone() {
-            true => Some(LinkEnd::Upper), // G2.2
-            false => Some(LinkEnd::Lower),
-        }
+        self.ext_prefers(peer) || !self.keeps_apart(cx, root) // G1.3
     }
 
     /// Makes a link the upstream. A former upstream link is turned (G1.3).
@@ -51,7 +36,7 @@ impl Peering {
         // Unless the new path showed a ring that this node had to cut.
         if self.links.upstream == Some(conn) {
             self.links.schedule_joins(conn);
-            self.links.repeat_want(cx);
+            self.links.ext_repeat_want(cx);
         }
     }
 
@@ -73,7 +58,7 @@ impl Peering {
 
     /// The other end turned the link, or confirms a turn (G1.4, G1.5).
     pub(super) fn handle_turn(&mut self, cx: &mut Context, conn: ConnId, path: Vec<NodeId>) {
-        let root = self.root(cx.node_id);
+        let refuses_turns = self.ext_refuses_turns(cx);
         let Some(link) = self.links.by_conn.get_mut(&conn) else {
             return;
         };
@@ -82,8 +67,8 @@ impl Peering {
         } else if let Some(by) = link.turn_deadline.take() {
             cx.out.timers.disarm(by, Deadline::Turn(conn));
             self.dialer.schedule_probe(&mut self.situation(cx)); // G1.6
-        } else if root.is_backbone() {
-            self.close(cx, conn, CloseReason::Unneeded); // G2.3
+        } else if refuses_turns {
+            self.close(cx, conn, CloseReason::Unneeded);
         } else if link.is_control_queue_full() {
             // Two peers could alternate turns without reading the replies.
             self.close_for_violation(cx, conn, Violation::LinkFlood);
@@ -104,7 +89,8 @@ impl Peering {
             path.extend_from_slice(&link.path);
             path.push(link.node_id);
         }
-        // R1.2: in a ring the path is the rest of the ring.
+
+        // R1.2: a path that contains this node shows a ring. The path is then the rest of the ring.
         if let Some(own) = path.iter().rposition(|node| *node == cx.node_id) {
             path.drain(..=own);
             // R1.3: the node with the highest id cuts the ring.
@@ -119,6 +105,8 @@ impl Peering {
         if path == self.path {
             return;
         }
+
+        // Tell the nodes below.
         self.path = path;
         for (conn, link) in &mut self.links.by_conn {
             if self.links.upstream != Some(*conn) {
@@ -126,6 +114,7 @@ impl Peering {
                 self.links.pending.insert(*conn);
             }
         }
+
         let root = self.root(cx.node_id);
         if root != before {
             cx.out.notice(Notice::Root {
@@ -148,9 +137,8 @@ impl Peering {
         let Some(mut link) = self.links.by_conn.remove(&conn) else {
             return;
         };
-        if let Some(repair) = link.repair.take() {
-            self.links.close_repair(cx, *repair);
-        }
+        self.links.ext_close(cx, &mut link);
+
         cx.out
             .timers
             .disarm(link.keep_alive_at, Deadline::KeepAlive(conn));
@@ -174,14 +162,14 @@ impl Peering {
         }
         if upstream {
             self.links.upstream = None;
-            let (peer, since) = (link.dialed_peer, link.opened_at);
+
             let situation = &mut self.situation(cx);
-            self.dialer.upstream_lost(situation, peer, since); // U1.2
+            self.dialer
+                .upstream_lost(situation, link.dialed_peer, link.opened_at); // U1.2
             self.update_path(cx);
             self.links.effects.push_back(Effect::UpstreamLost);
         }
-        self.links.update_prefixes(cx);
-        self.links.effects.push_back(Effect::LinkLost);
+        self.links.ext_after_close(cx);
     }
 
     /// The other end reported its path (R1.4, G1).
@@ -195,7 +183,7 @@ impl Peering {
         if let Some(link) = self.links.by_conn.get_mut(&conn) {
             link.path = path;
             self.update_path(cx);
-            self.links.repeat_want(cx); // Z5.2
+            self.links.ext_repeat_want(cx);
         }
     }
 }

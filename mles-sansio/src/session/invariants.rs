@@ -2,10 +2,12 @@
 
 use core::hash::{Hash, Hasher};
 
+use super::{Conn, DeliveryState, Sessions};
+use crate::session::ext::Wait;
+use crate::types::Instant;
+
 #[cfg(debug_assertions)]
 use super::ext::catch_up::Stage;
-use super::{Conn, DeliveryState, Sessions};
-use crate::api::Instant;
 #[cfg(debug_assertions)]
 use crate::context::{Deadline, Work};
 
@@ -14,14 +16,19 @@ impl Sessions {
         (
             self.conns.len(),
             &self.released_channels,
-            &self.ended_senders,
+            &self.ext.ended_senders,
         )
             .hash(state);
-        let access = &self.access;
+        let access = &self.ext.access;
         let busy = access.busy_until.micros_since(now);
         (&access.rules, &access.queue, busy).hash(state);
-        (&self.catch_ups, &self.slowdown, &self.private_channels).hash(state);
-        self.lines.iter().for_each(|line| line.hash(state));
+        (
+            &self.ext.catch_ups,
+            &self.ext.slowdown,
+            &self.ext.private_channels,
+        )
+            .hash(state);
+        self.ext.lines.iter().for_each(|line| line.hash(state));
         for (id, conn) in &self.conns {
             id.hash(state);
             match conn {
@@ -31,13 +38,13 @@ impl Sessions {
                 Conn::AwaitIncumbent(waiting) => {
                     let left = waiting.deadline.micros_since(now);
                     (1, &waiting.incumbents, left, &waiting.heard).hash(state);
-                    (&waiting.joiner.extensions, &waiting.joiner.permit).hash(state);
+                    (&waiting.joiner.ext.extensions, &waiting.joiner.ext.permit).hash(state);
                 }
-                Conn::AwaitHost(waiting) => {
+                Conn::Ext(Wait::Host(waiting)) => {
                     let auth = waiting.auth.as_ref().map(|auth| auth.reveal());
                     (4, &waiting.joiner, auth, waiting.deadline.micros_since(now)).hash(state);
                 }
-                Conn::AwaitCheck(waiting) => {
+                Conn::Ext(Wait::Check(waiting)) => {
                     let auth = waiting.auth.as_ref().map(|auth| auth.reveal());
                     (3, &waiting.joiner, auth).hash(state);
                 }
@@ -45,10 +52,21 @@ impl Sessions {
                     let silent = now.micros_since(session.last_heard);
                     let wake = session.keep_alive_at.micros_since(now);
                     (2, session.group, &session.uid, session.newcomer).hash(state);
-                    (silent, session.unanswered_pings, wake, &session.numbering).hash(state);
-                    (&session.permit, &session.device, session.is_report).hash(state);
-                    (session.is_watcher, &session.feed).hash(state);
-                    if let Some(pacing) = &session.pacing {
+                    (
+                        silent,
+                        session.unanswered_pings,
+                        wake,
+                        &session.ext.numbering,
+                    )
+                        .hash(state);
+                    (
+                        &session.ext.permit,
+                        &session.ext.device,
+                        session.ext.is_report,
+                    )
+                        .hash(state);
+                    (session.ext.is_watcher, &session.ext.feed).hash(state);
+                    if let Some(pacing) = &session.ext.pacing {
                         let wait = pacing.held_until.map(|until| until.micros_since(now));
                         (&pacing.account, wait).hash(state);
                     }
@@ -58,10 +76,10 @@ impl Sessions {
                         DeliveryState::Replaying { deadline, .. } => {
                             (2, deadline.micros_since(now)).hash(state);
                         }
-                        DeliveryState::CatchingUp(catch_up) => (4, catch_up).hash(state),
+                        DeliveryState::Ext(catch_up) => (4, catch_up).hash(state),
                         DeliveryState::AwaitHistory(wait) => {
                             let left = wait.deadline.micros_since(now);
-                            (3, left, wait.seq_at_join, &wait.extensions).hash(state);
+                            (3, left, wait.seq_at_join, &wait.ext).hash(state);
                         }
                     }
                 }
@@ -73,12 +91,12 @@ impl Sessions {
     #[cfg(debug_assertions)]
     pub(crate) fn check(&self, cx: &crate::context::Context) -> usize {
         let (mut sessions, mut held) = (0, 0);
-        let mut timers = self.catch_ups.orphans.len();
+        let mut timers = self.ext.catch_ups.orphans.len();
         for (&conn, state) in &self.conns {
             match state {
-                Conn::AwaitHeader { .. } | Conn::AwaitHost(_) => timers += 1,
-                Conn::AwaitCheck(_) => {
-                    let is_queued = self.access.queue.contains(&conn);
+                Conn::AwaitHeader { .. } | Conn::Ext(Wait::Host(_)) => timers += 1,
+                Conn::Ext(Wait::Check(_)) => {
+                    let is_queued = self.ext.access.queue.contains(&conn);
                     assert!(is_queued, "invariant 2: {conn:?} is in no queue");
                 }
                 Conn::AwaitIncumbent(waiting) => {
@@ -93,9 +111,12 @@ impl Sessions {
                 }
                 Conn::Joined(session) => {
                     sessions += 1;
-                    if let Some(until) = session.pacing.as_ref().and_then(|it| it.held_until) {
+                    if let Some(until) = session.ext.pacing.as_ref().and_then(|it| it.held_until) {
                         held += 1;
-                        assert!(self.held.contains(&(until, conn)), "invariant 15: {conn:?}");
+                        assert!(
+                            self.ext.held.contains(&(until, conn)),
+                            "invariant 15: {conn:?}"
+                        );
                     }
                     timers += 1 + usize::from(matches!(
                         session.delivery,
@@ -106,19 +127,19 @@ impl Sessions {
                     let channel = cx.channels.get(session.group);
                     let is_member = channel
                         .is_some_and(|channel| channel.members.contains(&session.member(conn)));
-                    let own = is_member || session.feed.is_some();
+                    let own = is_member || session.ext.feed.is_some();
                     assert!(own, "invariant 1: {conn:?} is not a member");
                 }
             }
         }
-        assert_eq!(held, self.held.len(), "invariant 15");
-        if let Some(&(first, _)) = self.held.first() {
+        assert_eq!(held, self.ext.held.len(), "invariant 15");
+        if let Some(&(first, _)) = self.ext.held.first() {
             let mut armed = cx.out.timers.iter();
             let has_timer =
                 armed.any(|&(at, it)| it == Deadline::Work(Work::SendRate) && at <= first);
             assert!(has_timer, "invariant 15: timer");
         }
-        for &(_, conn) in &self.catch_ups.resumed_watchers {
+        for &(_, conn) in &self.ext.catch_ups.resumed_watchers {
             let is_behind =
                 |session: &super::Session| session.catch_up().is_some() || session.is_lagging();
             assert!(

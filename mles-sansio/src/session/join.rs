@@ -2,45 +2,47 @@
 
 use alloc::boxed::Box;
 
-use super::{
-    AwaitHost, Conn, DeliveryState, Effect, HistoryWait, Joiner, Session, Sessions, Usage,
-};
-use crate::api::{ConnId, Frame, GroupId, Instant, Notice, Role, Source, Violation};
+use super::{Conn, DeliveryState, Effect, HistoryWait, Joiner, Session, Sessions, ext};
+use crate::api::{Notice, Role};
+use crate::channel::Member;
 use crate::context::{Awaited, Context, Deadline};
-use crate::wire::auth::Auth;
-use crate::wire::header::Extensions;
-use crate::wire::{auth, header};
+use crate::types::{ConnId, Frame, GroupId, Instant, Source};
+use crate::wire::auth::{self, Auth};
+use crate::wire::header::{self, HEADER_MAX};
 
 impl Session {
-    /// An ordinary member, which takes the joiner's permit. Its keep-alive timer is armed.
+    /// An ordinary member. Its keep-alive timer is armed.
     #[inline]
     pub(super) fn new(cx: &mut Context, group: GroupId, joiner: &mut Joiner) -> Self {
-        let conn = joiner.conn;
         let keep_alive_at = cx.now.mono + cx.config.ping_interval;
-        cx.out.timers.arm(keep_alive_at, Deadline::KeepAlive(conn)); // K1.1
+        cx.out
+            .timers
+            .arm(keep_alive_at, Deadline::KeepAlive(joiner.conn)); // K1.1
+
         Self {
             group,
             uid: joiner.uid.clone(),
-            is_watcher: false,
-            is_report: false,
-            is_rewinding: false,
-            device: None,
-            feed: None,
             last_heard: cx.now.mono,
             unanswered_pings: 0,
             keep_alive_at,
             delivery: DeliveryState::Live,
             newcomer: None,
-            numbering: None,
-            permit: joiner.permit.take(),
-            pacing: None,
-            usage: Usage {
-                source: joiner.source,
-                joined: cx.now.mono,
-                messages: 0,
-                bytes: 0,
-            },
+            ext: joiner.ext_session_state(cx),
         }
+    }
+
+    #[inline]
+    pub(super) fn member(&self, conn: ConnId) -> Member<'_> {
+        Member {
+            uid: &self.uid,
+            conn,
+            ext: self.ext_traits(),
+        }
+    }
+
+    /// The group that the runtime has it in.
+    pub(super) fn delivery_group(&self) -> GroupId {
+        self.ext_group().unwrap_or(self.group)
     }
 }
 
@@ -54,17 +56,16 @@ impl Sessions {
         deadline: Instant,
         frame: Frame,
     ) -> Option<Effect> {
-        let parsed = match role == Role::Translated {
-            true => header::parse_any_size(&frame),
-            false => header::parse_all(&frame),
-        };
-        let (header, extensions) = match parsed {
-            Ok(header) => header,
-            Err(Violation::HeaderMissingMember) => {
-                return self.handle_query(cx, conn, source, &frame);
+        let size_max = ext::ext_header_max(role).unwrap_or(HEADER_MAX);
+        let (header, further_fields) = match header::parse_up_to(&frame, size_max) {
+            Ok(parsed) => parsed,
+            Err(violation) if self.ext_take_query(cx, conn, source, &frame, violation) => {
+                return None;
             }
             Err(violation) => return self.close_for_violation(cx, conn, violation),
         };
+
+        // Peering takes this connection over.
         if header.peer {
             let upgrade = if let Role::Peer(nonces) = role {
                 Some((nonces, source))
@@ -77,50 +78,41 @@ impl Sessions {
                 frame,
             });
         }
+
         let joiner = Joiner {
             conn,
             uid: header.uid,
             channel: header.channel,
-            source,
-            extensions,
-            permit: None,
+            ext: ext::ext_joiner_state(source, further_fields),
         };
-        let auth = header.auth;
-        match cx.config.host_admits {
-            true => self.ask_host(
-                cx,
-                AwaitHost {
-                    joiner,
-                    auth,
-                    deadline,
-                },
-            ),
-            false => self.check_key(cx, joiner, auth),
+        if self.ext_decides_access(cx, &joiner) {
+            return self.ext_check_access(cx, joiner, header.auth, deadline);
         }
+        self.check_key(cx, joiner, header.auth)
     }
 
-    /// Checks a client's `auth` against the shared key or the rules (A2, A4).
+    /// Checks a client's `auth` against the shared key, and then claims its uid (A2).
     pub(super) fn check_key(
         &mut self,
         cx: &mut Context,
         joiner: Joiner,
         auth: Option<Auth>,
     ) -> Option<Effect> {
-        if joiner.is_feed() {
-            return self.handle_feed_header(cx, joiner, auth);
-        }
-        if self.access.rules.is_some() {
-            self.await_check(joiner, auth);
-            return None;
-        }
-        let (conn, key) = (joiner.conn, cx.config.key.as_ref());
+        let key = cx.config.key.as_ref();
         if let Err(violation) = auth::check(&joiner.uid, &joiner.channel, auth.as_ref(), key) {
-            return self.close_for_violation(cx, conn, violation); // A2.5
+            return self.close_for_violation(cx, joiner.conn, violation); // A2.5
         }
         self.claim_uid(cx, joiner)
     }
 
-    /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream or the archive.
+    /// Finds or creates a joiner's channel.
+    #[inline]
+    pub(crate) fn open_channel(&mut self, cx: &mut Context, joiner: &Joiner) -> GroupId {
+        let counted = self.ext_open_counted_channel(cx, joiner);
+        counted.unwrap_or_else(|| cx.channels.get_or_create(&joiner.channel))
+    }
+
+    /// Makes a joiner a member. It gets its replay now, or `waits` for the upstream's history.
     pub(crate) fn join(
         &mut self,
         cx: &mut Context,
@@ -129,18 +121,25 @@ impl Sessions {
         waits: bool,
     ) {
         let conn = joiner.conn;
-        let floor = joiner.floor();
         let mut session = Session::new(cx, group, &mut joiner);
-        self.start_extensions(cx, &mut session, &joiner);
+        self.ext_start_session(cx, &mut session, &joiner);
+
         let seq_at_join = cx.channels.update(group, |channel| {
-            channel.members.insert(&session.member(conn), floor);
+            channel.members.insert(&session.member(conn));
             if waits {
                 channel.waiting.start(conn);
             }
             channel.seq
         });
+
         let seq_at_join = seq_at_join.unwrap_or_default();
-        self.admit(cx, (conn, session), waits, seq_at_join, joiner.extensions);
+        self.admit(
+            cx,
+            (conn, session),
+            waits,
+            seq_at_join,
+            joiner.ext_into_fields(),
+        );
     }
 
     /// Adds a session, and starts its replay or its wait.
@@ -151,30 +150,30 @@ impl Sessions {
         (conn, mut session): (ConnId, Session),
         waits: bool,
         seq_at_join: u64,
-        extensions: Extensions,
+        ext: ext::Extensions,
     ) {
-        session.report_admission(cx, conn);
+        session.ext_report_admission(cx, conn);
+
         if waits {
+            // The upstream's `done` ends the wait, or this deadline does.
             let deadline = cx.now.mono + cx.config.peering.history_wait;
-            let timer = Deadline::History(conn, Awaited::Upstream);
-            cx.out.timers.arm(deadline, timer); // W1.1
-            session.delivery = DeliveryState::AwaitHistory(Box::new(HistoryWait {
+            cx.out
+                .timers
+                .arm(deadline, Deadline::History(conn, Awaited::Upstream)); // W1.1
+            let wait = HistoryWait {
                 deadline,
                 seq_at_join,
-                extensions,
-            }));
+                ext,
+            };
+            session.delivery = DeliveryState::AwaitHistory(Box::new(wait));
             self.conns.insert(conn, Conn::Joined(session));
         } else {
             self.conns.insert(conn, Conn::Joined(session));
-            self.start_replay(cx, conn, seq_at_join, extensions); // J2.5
+            self.start_replay(cx, conn, seq_at_join, ext); // J2.5
         }
+
         cx.out.stats.sessions += 1;
         cx.out.stats.joins += 1;
-    }
-
-    /// The sessions that the current event has ended.
-    pub(crate) fn ended(&self) -> &[ConnId] {
-        &self.ended
     }
 
     /// Removes a session from its channel (L1.1). A newcomer that waits for its uid joins (J1.6).
@@ -184,18 +183,19 @@ impl Sessions {
         conn: ConnId,
         mut session: Session,
     ) -> Option<Effect> {
-        self.ended.push(conn);
         session.stop_waiting(cx, conn);
         session.end_replay(cx, conn);
-        self.end_extensions(cx, conn, &mut session);
+        self.ext_end_session(cx, conn, &mut session);
+
         cx.out
             .timers
             .disarm(session.keep_alive_at, Deadline::KeepAlive(conn));
         cx.out.stats.sessions -= 1;
         cx.out.stats.lagging -= u64::from(session.is_lagging());
-        if session.feed.is_some() {
-            return self.end_feed(cx, conn, session);
+        if session.ext_is_feed() {
+            return self.ext_end_feed(cx, conn, session);
         }
+
         let left = cx.channels.update(session.group, |channel| {
             channel.members.remove(&session.member(conn));
             channel.name.clone()
@@ -203,14 +203,13 @@ impl Sessions {
         let Some(channel) = left else {
             panic!("a session's channel exists as long as the session does");
         };
-        if let Some(numbering) = &session.numbering {
-            self.ended_senders.remember(cx, &channel, numbering); // E3.5
-        }
+        self.ext_after_leave(cx, &channel, &session);
         cx.out.notice(Notice::Left {
             conn,
             uid: session.uid,
             channel,
         });
+
         match session.newcomer {
             Some(newcomer) => self.incumbent_left(cx, conn, newcomer),
             None => Some(Effect::Left(session.group)),

@@ -1,17 +1,18 @@
 //! Keep-alive pings (spec: K1).
 
 use super::{Effect, Sessions};
-use crate::api::{ConnId, Output, Violation};
+use crate::api::Output;
 use crate::context::{Context, Deadline};
+use crate::types::{ConnId, Violation};
 
 impl Sessions {
     /// Pings a session after each silent interval. Closes it when the fourth ping in a row would be
     /// due (K1.2).
     pub(crate) fn keep_alive(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
         let interval = cx.config.ping_interval;
-        let is_paused = self.is_paused(conn);
+        let is_paused = self.ext_is_paused(conn);
         let session = self.session_mut(conn)?;
-        // V4.7, A8.3: its answers are not read.
+        // While an extension has stopped reading from the session, its answers cannot arrive.
         if is_paused {
             session.unanswered_pings = 0;
         }

@@ -1,13 +1,14 @@
 //! Lagging sessions: members that read too slowly (spec: L2, L3).
 
 use super::{DeliveryState, Sessions};
-use crate::api::{ConnId, LagCause, Notice, Output};
+use crate::api::{LagCause, Notice, Output};
 use crate::context::Context;
+use crate::types::ConnId;
 
 impl Sessions {
     /// Marks a session as lagging. It gets nothing more (L2.4).
     pub(crate) fn mark_lagging(&mut self, cx: &mut Context, conn: ConnId, cause: LagCause) {
-        self.end_catch_up(cx, conn);
+        self.ext_end_catch_up(cx, conn);
         let Some(session) = self.session_mut(conn).filter(|it| !it.is_lagging()) else {
             return;
         };

@@ -1,16 +1,14 @@
-//! The replay of the history to a joiner, and the wait for it (spec: J2, L3, W1, E2).
+//! The replay of the history to a joiner, and the wait for it (spec: J2, L3, W1).
 
 use alloc::vec::Vec;
 use core::mem::take;
 
-use super::ext::live_stubs::Item;
-use super::ext::plan::Plan;
-use super::{Conn, DeliveryState, Session, Sessions};
-use crate::api::limits::REPLAY_BATCH;
-use crate::api::{ConnId, Frame, GroupId, Output, Record};
-use crate::channel::{Form, Replay};
+use super::{Conn, DeliveryState, Session, Sessions, ext};
+use crate::api::Output;
+use crate::channel::Replay;
 use crate::context::{Awaited, Context, Deadline, Work};
-use crate::wire::header::Extensions;
+use crate::types::limits::REPLAY_BATCH;
+use crate::types::{ConnId, GroupId, Record};
 
 impl Sessions {
     /// Ends the wait of a session for the upstream's history, if it waits.
@@ -21,8 +19,9 @@ impl Sessions {
             cx.out
                 .timers
                 .disarm(wait.deadline, Deadline::History(conn, Awaited::Upstream));
-            let (seq_at_join, extensions) = (wait.seq_at_join, take(&mut wait.extensions));
-            self.start_replay(cx, conn, seq_at_join, extensions);
+            let seq_at_join = wait.seq_at_join;
+            let ext = take(&mut wait.ext);
+            self.start_replay(cx, conn, seq_at_join, ext);
         }
     }
 
@@ -33,50 +32,47 @@ impl Sessions {
         cx: &mut Context,
         conn: ConnId,
         seq_at_join: u64,
-        extensions: Extensions,
+        ext: ext::Extensions,
     ) {
-        // A feed, or a replay that begins in the archive, continues by itself.
-        if let Some((plan, notices)) = self.plan_replay(cx, conn, seq_at_join, extensions) {
-            self.replay_window(cx, conn, plan, notices);
+        // There is always a plan, unless an extension first sends older messages and continues later.
+        if let Some(ext) = self.ext_plan_replay(cx, conn, seq_at_join, ext) {
+            self.replay_window(cx, conn, seq_at_join, ext);
         }
     }
 
-    /// Sends `prefix` and the window (the history in memory), and makes the session receive live messages.
+    /// Sends the window (the history in memory), and makes the session receive live messages.
     pub(super) fn replay_window(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        plan: Plan,
-        prefix: Vec<Frame>,
+        seq_at_join: u64,
+        mut ext: ext::Plan,
     ) {
-        let deadline = cx.now.mono + cx.config.replay_timeout;
         let Some(Conn::Joined(session)) = self.conns.get_mut(&conn) else {
             return;
         };
-        let group = session.group;
+        let deadline = cx.now.mono + cx.config.replay_timeout;
         let replay = Replay {
             conn,
             deadline,
             limit: cx.config.history_limit,
-            prefix,
-            has_token: session.numbering.is_some(),
         };
-        let replay = if plan.is_plain(session) {
-            let form = |record: &Record| {
-                if plan.is_own(record, session, cx.node_id) {
-                    Form::Omitted
-                } else {
-                    Form::Entry
-                }
-            };
-            cx.channels
-                .update(group, |channel| channel.start_replay(replay, form))
-                .flatten()
+
+        let started = if ext.ext_shapes_replay(session) {
+            ext.ext_start_replay(cx, session, replay)
         } else {
-            plan.start_shaped_replay(cx, session, replay)
+            // The joiner does not get its own announcement, or what it has sent while it waited (W1.4).
+            let node = cx.node_id;
+            let is_own = |entry: &Record| {
+                entry.origin == node && entry.seq > seq_at_join && entry.uid == session.uid
+            };
+            let started = cx.channels.update(session.group, |channel| {
+                channel.start_replay(replay, is_own)
+            });
+            started.flatten()
         };
-        plan.finish(cx, session);
-        session.delivery = match replay {
+
+        session.delivery = match started {
             Some((id, frames)) => {
                 self.frames_replayed += frames.len();
                 self.replays_begun.push(conn);
@@ -86,15 +82,13 @@ impl Sessions {
             }
             None => DeliveryState::Live,
         };
-        if let Some(mark) = plan.mark {
-            let frames = mark.into();
-            cx.out.emit(Output::Send { conn, frames }); // J2.7
-        }
-        self.direct.release(cx, conn);
-        if session.gets_live_stubs() {
-            return self.send_in_line(cx, group, Item::Join(conn));
-        }
+        self.ext.ext_after_replay(cx, conn, session, ext);
+
+        // The membership follows the replay in the same step, so no message falls between them.
         let group = session.delivery_group();
+        if session.ext_joins_later() {
+            return self.ext_join_later(cx, conn);
+        }
         cx.out.emit(Output::Join { conn, group }); // J2.3
     }
 
@@ -133,9 +127,8 @@ impl Sessions {
     /// Renews the limit on work.
     pub(crate) fn begin_event(&mut self) {
         self.frames_replayed = 0;
-        self.access.checks = 0;
         self.replays_begun.clear();
-        self.ended.clear();
+        self.ext_begin_event();
     }
 
     /// Whether the current event has reached its limit on replayed frames.

@@ -1,5 +1,7 @@
+use super::ext::JoinerState;
 use super::*;
 use crate::api::Config;
+use crate::ext::wire::extensions::Extensions;
 
 /// J1.2, J1.6, L1.1
 #[test]
@@ -12,9 +14,11 @@ fn a_channel_is_not_left_while_a_newcomer_takes_over_the_uid() {
         conn,
         uid: "bob".into(),
         channel: "room".into(),
-        source: Source(0),
-        extensions: Extensions::default(),
-        permit: None,
+        ext: JoinerState {
+            source: Source(0),
+            extensions: Extensions::default(),
+            permit: None,
+        },
     };
     let (first, second) = (ConnId(1), ConnId(2));
     sessions.handle_opened(cx, first, Source(0), Role::Accepted);

@@ -6,9 +6,9 @@ use core::hash::Hasher;
 
 use siphasher::sip::SipHasher24;
 
-use crate::api::{Nonces, Violation};
+use crate::types::{Nonces, Violation};
 
-pub use crate::api::Key;
+pub use crate::types::Key;
 
 /// The `auth` member of a header. It is a secret of the client, so it is neither printed nor passed
 /// on (A3.1, A3.2).
@@ -34,11 +34,6 @@ impl fmt::Debug for Auth {
 #[must_use]
 pub fn hash(uid: &str, channel: &str, key: Option<&Key>) -> u64 {
     hasher(uid, channel, key).finish()
-}
-
-/// What takes the place of the uid in the hash of a feed.
-pub(crate) fn feed_uid(uid: &str) -> String {
-    [uid, "\0"].concat() // Z1.2
 }
 
 fn hasher(uid: &str, channel: &str, key: Option<&Key>) -> SipHasher24 {
@@ -143,6 +138,12 @@ fn parse(digits: &str) -> Option<u64> {
         return None;
     }
     u64::from_str_radix(digits, 16).ok()
+}
+
+/// The first 64 bits of a text's SHA-256.
+pub(crate) fn short_hash(text: &str) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = hmac_sha256::Hash::hash(text.as_bytes());
+    u64::from_be_bytes([a, b, c, d, e, f, g, h])
 }
 
 #[cfg(test)]

@@ -1,15 +1,10 @@
 //! Syntax of the header frame and of the announcement made from it (spec: H1, H2, H4, J3).
 
-use alloc::boxed::Box;
 use alloc::string::String;
 
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{EntryId, Frame, Key, Kind, Name, Violation};
-use crate::feed::{self, Cursor, Scope};
-use crate::wire::auth::Auth;
-use crate::wire::envelope::Request;
-use crate::wire::json::{Value, escape, escaped};
-use crate::wire::{auth, device, json, push, replay};
+use crate::types::{Frame, Key, Kind, Name, Violation};
+use crate::wire::auth::{self, Auth};
+use crate::wire::json::{self, Value, escape, escaped};
 
 /// Size limit of a header frame, in bytes of payload (H2.1).
 pub const HEADER_MAX: usize = 4096;
@@ -34,43 +29,23 @@ pub struct Header {
 /// The first violation in the order of H1.11: size, type, JSON, types of the members, missing
 /// members, names.
 pub fn parse(frame: &Frame) -> Result<Header, Violation> {
-    parse_all(frame).map(|(header, _)| header)
+    parse_up_to(frame, HEADER_MAX).map(|(header, _)| header)
 }
 
-/// The optional members of a header.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Extensions {
-    /// The frame that marks the end of the replay (J2.7).
-    pub(crate) mark: Option<Frame>,
-    pub(crate) entries: Option<Request>,
-    /// It makes the session a watcher, whose replay has at most this many messages (Q4.1).
-    pub(crate) watch: Option<u64>,
-    pub(crate) push: Option<Box<push::Request>>,
-    pub(crate) replay: Option<Box<replay::Request>>,
-    pub(crate) device: Option<Box<device::Request>>,
-    /// It makes a watcher a feed, and its channel a list (Z1.1).
-    pub(crate) feed: Option<Box<feed::Request>>,
-    /// Whether the client wants the tag of its key (A11.1).
-    pub(crate) wants_access: bool,
-    /// Whether the client wants stubs of large live messages (V1.6).
-    pub(crate) wants_live_stubs: bool,
-}
-
-/// Also returns the optional members.
-pub(crate) fn parse_all(frame: &Frame) -> Result<(Header, Extensions), Violation> {
-    if frame.payload.len() > HEADER_MAX {
+/// Parses a header of at most `size_max` bytes. Also returns its text if it has further fields.
+pub(crate) fn parse_up_to(
+    frame: &Frame,
+    size_max: usize,
+) -> Result<(Header, Option<&str>), Violation> {
+    if frame.payload.len() > size_max {
         return Err(Violation::HeaderTooBig); // H2.1
     }
-    parse_any_size(frame)
-}
-
-/// For a header that the runtime has composed.
-pub(crate) fn parse_any_size(frame: &Frame) -> Result<(Header, Extensions), Violation> {
     if frame.kind != Kind::Text {
         return Err(Violation::HeaderNotText); // H1.1
     }
     let text = core::str::from_utf8(&frame.payload).map_err(|_| Violation::HeaderNotJson)?;
-    let (mut base, mut has_more) = ([const { None }; 4], false);
+    let mut base = [const { None }; 4];
+    let mut has_more = false;
     json::object(text, |name, value| match name.bytes() {
         b"uid" => base[0] = Some(value),
         b"channel" => base[1] = Some(value),
@@ -95,70 +70,7 @@ pub(crate) fn parse_any_size(frame: &Frame) -> Result<(Header, Extensions), Viol
         auth: auth.map(|auth| Auth(auth.into_string().unwrap_or_default())),
         peer,
     };
-    match has_more {
-        true => Ok((header, Extensions::parse(text)?)),
-        false => Ok((header, Extensions::default())),
-    }
-}
-
-impl Extensions {
-    /// Unknown and reserved fields are ignored (H1.6, H4.1).
-    fn parse(header: &str) -> Result<Self, Violation> {
-        let names = [
-            "live",
-            "watch",
-            "push",
-            "feed",
-            "cursor",
-            "entries",
-            "since",
-            "sent",
-            "stored",
-            "refusals",
-            "last",
-            "start",
-            "date",
-            "stubs",
-            "notices",
-            "device",
-            "person",
-            "seen",
-            "owners",
-            "access",
-            "live_stubs",
-        ];
-        let [live, watch, push, feed, cursor, rest @ ..] = json::members(header, names)?;
-        let [token, since, sent, stored, refusals, rest @ ..] = rest;
-        let [
-            replay @ ..,
-            device,
-            person,
-            seen,
-            owners,
-            access,
-            live_stubs,
-        ] = rest;
-        let (entries, watch) = (
-            Request::parse([token, since, sent, stored, refusals]),
-            watch.and_then(Value::into_number),
-        );
-        let is_feed = feed == Some(Value::Bool(true)) && watch.is_some();
-        let feed = is_feed.then(|| feed::Request {
-            cursor: cursor.and_then(|it| Cursor::parse(&it.into_string()?)),
-            scope: Scope::default(),
-        });
-        Ok(Self {
-            replay: replay::Request::parse(replay, entries.is_some()),
-            mark: live.and_then(Value::into_string).map(Frame::text),
-            entries,
-            watch,
-            push: push.and_then(push::Request::parse),
-            device: device::Request::parse([device, person, seen, owners]),
-            feed: feed.map(Box::new),
-            wants_live_stubs: live_stubs == Some(Value::Bool(true)),
-            wants_access: access == Some(Value::Bool(true)),
-        })
-    }
+    Ok((header, has_more.then_some(text)))
 }
 
 fn string(value: Option<Value<'_>>) -> Result<Option<json::Text>, Violation> {
@@ -192,27 +104,6 @@ pub fn compose(uid: &str, channel: &str, key: Option<&Key>) -> Frame {
     let auth = key.map(|key| alloc::format!("{:016x}", auth::hash(uid, channel, Some(key))));
     Frame::text(with_auth(uid, channel, auth.as_deref()))
 }
-
-/// The header of a watcher (Q4.1) that gets envelopes, at most `last` messages after the ids in
-/// `since`, and then [`WATCHER_MARK`]. `None` if it would be too long.
-#[must_use]
-pub fn compose_watcher(
-    uid: &str,
-    channel: &str,
-    key: Option<&Key>,
-    last: Option<u64>,
-    since: &[EntryId],
-) -> Option<Frame> {
-    let last = last.map_or(NUMBER_MAX - 1, |last| last.min(NUMBER_MAX - 1));
-    let since: String = since.iter().map(|id| alloc::format!("{id} ")).collect();
-    let members = alloc::format!(
-        r#""watch":{last},"live":"{WATCHER_MARK}","entries":"token","since":"{since}""#
-    );
-    with_members(&compose(uid, channel, key), &members)
-}
-
-/// The frame that ends the replay after [`compose_watcher`].
-pub const WATCHER_MARK: &str = "live";
 
 /// Adds fields, which are JSON without braces, to a header. `None` if it would be too long.
 #[must_use]

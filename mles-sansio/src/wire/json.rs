@@ -7,8 +7,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
 
-use crate::api::Violation;
-use crate::api::limits::NUMBER_MAX;
+use crate::types::Violation;
+use crate::types::limits::NUMBER_MAX;
 
 /// Nesting limit for the value of a member (H1.7).
 const DEPTH_MAX: usize = 16;

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{Name, NodeId, Sent};
+use super::ext;
+use crate::types::{Name, NodeId};
 use crate::wire::auth::Auth;
 
 mod compose;
@@ -38,8 +39,8 @@ pub enum LinkFrame {
         channel: Name,
         /// The highest sequence number known to the sender, per origin.
         have: Vec<(NodeId, u64)>,
-        /// The time from which the sender wants archived messages (V5.6).
-        start: Option<u64>,
+        /// What the extensions add.
+        ext: ext::Start,
     },
     /// The upper end has sent all messages that the lower end lacked (S3.1).
     Done {
@@ -55,15 +56,8 @@ pub enum LinkFrame {
         /// The channel.
         channel: Name,
     },
-    /// The sender's counter has jumped, or its clock was set (V8.5).
-    Counter {
-        /// The sender.
-        uid: NodeId,
-        /// Its counter.
-        counter: u64,
-        /// Its wall clock, in microseconds since 1970.
-        ts: u64,
-    },
+    /// A frame of an extension.
+    Ext(ext::Counter),
     /// Precedes a message: the payload is the next frame (F1.3).
     Message(Label),
 }
@@ -86,22 +80,7 @@ pub struct Handshake {
     /// Whether the sender only wants the reply, and no link.
     pub probe: bool,
     /// The extensions that the sender supports.
-    pub offers: Offers,
-}
-
-/// The extensions that a handshake announces.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Offers {
-    /// Deletions and losses (V5.1).
-    pub history: bool,
-    /// The names of channels (Z5.1).
-    pub prefixes: bool,
-    /// Repair between archives (V9.1).
-    pub repair: bool,
-    /// Whether the sender is a replica. `None` if it lacks that extension (V10.1).
-    pub replica: Option<bool>,
-    /// The counter, if the sender shares it (V8.5).
-    pub counter: Option<u64>,
+    pub ext: ext::Offers,
 }
 
 /// Identifies the payload that follows on a link.
@@ -117,8 +96,6 @@ pub struct Label {
     pub seq: u64,
     /// The position that `origin` has given it.
     pub ts: u64,
-    /// The date of its acceptance, if that differs (V8.2).
-    pub date: Option<core::num::NonZeroU64>,
-    /// The number that the message's sender has for it (E3.6).
-    pub sent: Option<Sent>,
+    /// What the extensions add.
+    pub ext: ext::LabelFields,
 }

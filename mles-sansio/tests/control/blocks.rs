@@ -165,6 +165,9 @@ fn the_lists_show_what_each_session_has_sent_and_can_be_continued() {
     let later = node.channels_after(Some(hall.group));
     let rows = later.map(|it| (it.name, it.sessions, it.messages, it.bytes));
     assert_eq!(Vec::from_iter(rows), [("room".into(), 1, 2, 8)]);
-    let senders = node.messages_of("room").map(|(_, who)| who.cloned());
+    let senders = node
+        .internals()
+        .messages_of("room")
+        .map(|(_, who)| who.cloned());
     assert_eq!(Vec::from_iter(senders), vec![Some("guest".into()); 2]);
 }

@@ -208,7 +208,7 @@ fn a_slowed_sender_is_reported_once_a_minute_and_listed_while_it_lasts() {
     let (who, source) = (Some("anna".into()), source(HOME));
     assert_eq!(server.reports, vec![Output::Slowed { who, source }; 2]);
     let slowed = |it: &Server| {
-        let senders = it.world.node.slowed_senders(it.world.now);
+        let senders = it.world.node.internals().slowed_senders(it.world.now);
         Vec::from_iter(senders.map(|it| it.duration))
     };
     assert_eq!(slowed(&server), [90 * SECOND]);

@@ -127,7 +127,7 @@ fn a_personal_channel_is_small_and_lasts_long() {
     server.step(text(conn, &"x".repeat(512 << 10)));
     server.step(close_frame(conn));
     server.wait(399 * DAY);
-    let messages = server.world.node.messages_of(PERSONAL);
+    let messages = server.world.node.internals().messages_of(PERSONAL);
     let mut kept = Vec::from_iter(messages.map(|(it, _)| crate::common::text_of(&it.frame)));
     kept.sort();
     assert_eq!(kept, Vec::from_iter((12..20).map(|it| it.to_string())));

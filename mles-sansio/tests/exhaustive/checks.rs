@@ -17,7 +17,11 @@ pub(crate) fn require(holds: bool, violation: &'static str) -> Checked {
 
 impl Network<'_> {
     pub(crate) fn is_link(&self, state: &State, end: End) -> bool {
-        self.host(state, end.host).node.link(end.conn()).is_some()
+        self.host(state, end.host)
+            .node
+            .internals()
+            .link(end.conn())
+            .is_some()
     }
 
     /// Whether each connected part is a tree whose links have nothing to do. Probes may go on.
@@ -37,7 +41,9 @@ impl Network<'_> {
 
     pub(crate) fn check_messages(&self, state: &State) -> Checked {
         let hosts = Vec::from_iter(self.hosts(state));
-        let mut repairs = hosts.iter().flat_map(|host| host.node.repairs());
+        let mut repairs = hosts
+            .iter()
+            .flat_map(|host| host.node.internals().repairs());
         require(
             repairs.all(|repair| !repair.is_running),
             "V9.3: a comparison never ends",

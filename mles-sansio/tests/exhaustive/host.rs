@@ -8,7 +8,8 @@ use std::time::Duration;
 use mles_backbone::{Action as AdapterAction, Adapter};
 use mles_backbone::{Opening, Support};
 use mles_sansio::history::{self, Deletion};
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
 use mles_sansio::{
     ConnId, Deadline, Ending, EntryId, Event, Frame, Input, Instant, Node, NodeId, Nonces, Notice,
     Now, Output, PeerId, Record, Role, Source, Violation,

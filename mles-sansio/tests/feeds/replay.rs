@@ -1,7 +1,8 @@
 //! What a feed receives, and how it resumes (spec: Z2, Z3).
 
-use mles_sansio::feed::{Cursor, Item, List, compose_header};
+use mles_sansio::feed::{Cursor, List};
 use mles_sansio::history::{self, Retention, Retentions};
+use mles_sansio::unstable::{Item, compose_header};
 use mles_sansio::{Config, Key, Output, auth};
 use serde_json::json;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 use mles_sansio::Output;
 use mles_sansio::alert::{Alert, Priority};
 use mles_sansio::history::StoredState;
-use mles_sansio::internal::sequence::{State, Version};
 use mles_sansio::silence::{self, Expectations};
+use mles_sansio::unstable::sequence::{State, Version};
 
 use super::harness::{MINUTE, Server, config, pattern};
 use crate::common::{World, text_of};

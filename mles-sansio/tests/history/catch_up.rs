@@ -250,7 +250,7 @@ fn a_feed_that_waits_at_a_large_message_of_the_window_delays_nobody() {
     archive[0].1.messages.pop();
     let answer_feed = |server: &mut Server| {
         while let Some(fetch) = server.held.as_mut().unwrap().pop_front() {
-            let Ok(fetched) = history::answer_feed(&archive, &fetch, Progress::End);
+            let Ok(fetched) = mles_sansio::unstable::answer_feed(&archive, &fetch, Progress::End);
             server.deliver(fetched);
         }
         server.held = None;

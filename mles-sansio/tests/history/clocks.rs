@@ -2,8 +2,10 @@
 
 use std::num::NonZeroU64;
 
-use mles_sansio::access::{Rights, Rule, Upgrade};
-use mles_sansio::history::{Deletion, IdRange, Input, Retention, StoredState, StoredTime};
+use mles_sansio::access::{Rights, Rule};
+use mles_sansio::history::{Deletion, IdRange, Input, Retention, StoredState};
+use mles_sansio::unstable::StoredTime;
+use mles_sansio::unstable::Upgrade;
 use serde_json::json;
 
 use super::harness::{A, B, HOUR, SECOND, Server, caller, config, record, rule};
@@ -183,7 +185,7 @@ fn a_link_shares_the_counter_whatever_the_clocks_show() {
     let peer = server.link_with(B, json!({"ts": ahead, "counter": ahead}));
     server.tell(peer, json!({"channel": ROOM, "have": {}}));
     assert!(server.post("m1")[0].ts >= ahead);
-    let clock = server.world.node.peer_clocks().next().unwrap();
+    let clock = server.world.node.internals().peer_clocks().next().unwrap();
     assert!(clock.lead > 8 * DAY as i64 && clock.delay.is_zero());
 
     let mut labelled = record(B, 1, 20 * DAY);

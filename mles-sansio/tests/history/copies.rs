@@ -3,7 +3,8 @@
 use std::convert::Infallible;
 use std::ops::ControlFlow;
 
-use mles_sansio::history::{Archived, Hole, MemoryRows, Progress, Rows, Scan, answer, answer_feed};
+use mles_sansio::history::{Archived, Hole, MemoryRows, Progress, Rows, Scan, answer};
+use mles_sansio::unstable::answer_feed;
 use mles_sansio::{NodeId, Record, Sent};
 use serde_json::{Value, json};
 

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use mles_sansio::Record;
 use mles_sansio::access::Rights;
-use mles_sansio::history::{
-    Archived, Hole, MemoryRows, Progress, Retention, Rows, Scan, answer_feed,
-};
+use mles_sansio::history::{Archived, Hole, MemoryRows, Progress, Retention, Rows, Scan};
+use mles_sansio::unstable::answer_feed;
 use mles_sansio::{Key, NodeId, auth};
 use serde_json::json;
 

@@ -2,8 +2,8 @@
 
 use mles_sansio::NodeId;
 use mles_sansio::history::{Deletion, IdRange, Input, Loss, Position, Retention};
-use mles_sansio::internal::{Coverage, Page, PageRequest, View};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::{Coverage, Page, PageRequest, View};
 use serde_json::{Value, json};
 
 use super::harness::{A, B, C, Server, config, erase, id, record};

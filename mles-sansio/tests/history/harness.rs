@@ -7,9 +7,10 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::history::{
     self, Archive, Deletion, Fetch, Fetched, RepairRole, Restored, Retention, Retentions,
-    StoredStamps, StoredState, StoredTime,
+    StoredState,
 };
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::{StoredStamps, StoredTime};
 use mles_sansio::{
     Config, Entry, EntryId, Event, Frame, GroupId, Input, Key, NodeId, Nonces, Output, PeerId,
     Record, Role, auth,

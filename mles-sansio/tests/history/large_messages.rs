@@ -172,6 +172,7 @@ fn cancel(server: &mut Server, key: &str, token: &str) -> Option<UploadState> {
     server
         .world
         .node
+        .internals()
         .upload_state(server.world.now, &caller)
         .ok()
 }

@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use mles_sansio::envelope::{self, Enveloped};
 use mles_sansio::history::{self, Fetch, Retention};
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
 use mles_sansio::{EntryId, Event, Frame, Input, Output, Seed};
 use proptest::collection::vec;
 use proptest::prelude::*;

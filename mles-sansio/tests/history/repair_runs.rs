@@ -89,6 +89,7 @@ fn large_archives_become_equal_and_keep_only_their_common_holes() {
                 server
                     .world
                     .node
+                    .internals()
                     .repairs()
                     .any(|status| status.compared_at.is_some())
             );

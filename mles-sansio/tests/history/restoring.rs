@@ -1,8 +1,7 @@
 //! The state that a node gets from its store (spec: V2.5, V2.6).
 
-use mles_sansio::history::{
-    Deletion, GeneralLoss, Input, Loss, Retention, StoredStamps, StoredState,
-};
+use mles_sansio::history::{Deletion, GeneralLoss, Input, Loss, Retention, StoredState};
+use mles_sansio::unstable::StoredStamps;
 use mles_sansio::{Config, Frame, Sent, envelope};
 use serde_json::json;
 

@@ -2,8 +2,9 @@
 
 use mles_sansio::access::Rights;
 use mles_sansio::feed::Cursor;
-use mles_sansio::history::{Input, Loss, Retention, StoredStamps, StoredState};
-use mles_sansio::internal::dated_cursor;
+use mles_sansio::history::{Input, Loss, Retention, StoredState};
+use mles_sansio::unstable::StoredStamps;
+use mles_sansio::unstable::dated_cursor;
 use mles_sansio::{NodeId, Record, Seed, header};
 use serde_json::{Value, json};
 
@@ -39,6 +40,7 @@ fn state(server: &Server) -> StoredStamps {
     stored.state = server
         .world
         .node
+        .internals()
         .stamps()
         .expect("the server stores stamps");
     stored

@@ -4,9 +4,10 @@ use std::convert::Infallible;
 use std::ops::ControlFlow;
 
 use mles_sansio::history::{
-    self, Archived, Copies, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Position,
-    Progress, Rows, Scan, Stub, Tombstone,
+    self, Archived, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Position, Progress,
+    Rows, Scan, Stub,
 };
+use mles_sansio::unstable::{Copies, Tombstone};
 use mles_sansio::{EntryId, Frame, Input, NodeId, Output, Record};
 
 use super::START;
@@ -222,7 +223,7 @@ impl Store {
                 .into_iter()
                 .filter(|name| fetch.reads(name))
                 .map(|name| Ok::<_, ()>(name.into()));
-            return history::answer_names(names, fetch, Progress::End).unwrap();
+            return mles_sansio::unstable::answer_names(names, fetch, Progress::End).unwrap();
         }
         let plain = self.rows();
         let Ok(mut fetched) = match self.unreadable {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{Counter, LinkFrame};
 use mles_sansio::{Event, Frame, NodeId, Output};
 
 use super::frames::{done, join, label};
@@ -23,7 +24,7 @@ fn summary(frames: &[String]) -> Vec<String> {
             LinkFrame::Done { channel, .. } => format!("done {channel}"),
             LinkFrame::Leave { channel, .. } => format!("leave {channel}"),
             LinkFrame::Path { turn, .. } => format!("path {turn}"),
-            LinkFrame::Counter { .. } => "counter".into(),
+            LinkFrame::Ext(Counter { .. }) => "counter".into(),
             LinkFrame::Handshake(_) => "handshake".into(),
         });
     }

@@ -4,7 +4,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
 use mles_sansio::{BATCH, Config, ConnId, Event, Frame, Output, PeerId, Role, Seed};
 
 use super::frames::{NONCES, done, join};

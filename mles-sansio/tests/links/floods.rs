@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
 use mles_sansio::{CloseReason, ConnId, Frame, NodeId, Violation};
 
 use super::frames::{join, label, leave, turn};
@@ -127,7 +128,7 @@ fn unexpected_replies() {
         world.event(replayed(3));
     }
     assert_eq!(world.node.stats().channels, 100);
-    assert_eq!(world.node.link(ConnId(3)), Some(B));
+    assert_eq!(world.node.internals().link(ConnId(3)), Some(B));
 }
 
 #[test]
@@ -254,7 +255,7 @@ fn unread_turns_are_limited() {
         count += 1;
         assert!(count < 500_000, "it would go on for ever");
     };
-    let conn = world.node.link(ConnId(2)).map_or(2, |_| 3);
+    let conn = world.node.internals().link(ConnId(2)).map_or(2, |_| 3);
     assert_eq!(closed[..2], refusal(conn, flood));
     assert_eq!(world.node.stats().violations, 1);
 }

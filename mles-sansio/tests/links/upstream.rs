@@ -103,7 +103,7 @@ fn dialing_the_current_upstream_replaces_the_link() {
         node.event(dialed(conn, PeerId(2)));
         node.receive(conn, &handshake(uid, &[], node.world.now.unix));
     }
-    let links = [1, 3].map(|conn| node.world.node.link(ConnId(conn)));
+    let links = [1, 3].map(|conn| node.world.node.internals().link(ConnId(conn)));
     assert_eq!(links, [None, Some(A)]);
     assert_eq!(node.world.node.upstream(), Some(A));
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use mles_sansio::access::{Channels, Rights, Rule, Rules};
 use mles_sansio::envelope::{self, Enveloped};
-use mles_sansio::feed::Item;
 use mles_sansio::publish::{Caller, Identity, Rejection};
+use mles_sansio::unstable::Item;
 use mles_sansio::{ConnId, Event, Frame, Frames, GroupId, Input, Key, Name, Notice, Output};
 use mles_sansio::{auth, header, push};
 

@@ -1,6 +1,7 @@
 //! Vectors for alerts, captions, reactions and mentions.
 
-use mles_sansio::alert::{Alert, Captioned, Fields, Priority, Reaction, mentions};
+use mles_sansio::alert::{Alert, Fields, Priority, Reaction, mentions};
+use mles_sansio::unstable::Captioned;
 use serde_json::{Value, json};
 
 use super::{bytes_of_hex, each, same, text};

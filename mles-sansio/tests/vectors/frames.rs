@@ -1,6 +1,7 @@
 //! Vectors for frames on a link, and the reaction to them.
 
-use mles_sansio::peering::wire::{self, LinkFrame};
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{Counter, LinkFrame};
 use mles_sansio::{CloseReason, ConnId, Frame, NodeId, PeerId, Role, Violation};
 use serde_json::{Value, json};
 
@@ -38,7 +39,7 @@ fn described(frame: &Frame) -> Option<Value> {
         LinkFrame::Leave { uid, channel } => {
             json!({"is": "leave", "uid": name(uid), "channel": &**channel})
         }
-        LinkFrame::Counter { .. } => return None,
+        LinkFrame::Ext(Counter { .. }) => return None,
         LinkFrame::Message(it) => json!({
             "is": "message", "uid": &*it.uid, "channel": &*it.channel, "node": name(&it.origin),
             "seq": it.seq, "ts": it.ts,
@@ -77,7 +78,7 @@ fn linked(end: &str, other: &str) -> Player {
         let turned = player.world.node.links().all(|(_, below)| !below);
         assert!(!turned && player.world.node.links().count() == 2);
     }
-    let link = player.world.node.link(ConnId(0));
+    let link = player.world.node.internals().link(ConnId(0));
     assert_eq!(link.map(|uid| uid.to_string()).as_deref(), Some(other));
     player
 }

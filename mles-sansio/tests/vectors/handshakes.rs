@@ -45,7 +45,12 @@ fn hello(player: &mut Player, given: &Value, uid: &str, path: &[String]) {
     });
     player.frame(uid, Frame::text(frame.to_string()));
     let conn = player.conn(uid);
-    let linked = player.world.node.link(conn).map(|uid| uid.to_string());
+    let linked = player
+        .world
+        .node
+        .internals()
+        .link(conn)
+        .map(|uid| uid.to_string());
     assert_eq!(linked.as_deref(), Some(uid));
 }
 
@@ -68,7 +73,7 @@ fn handshakes() {
         player.take();
         player.frame("it", Frame::text(text(&given["frame"]).to_owned()));
         let conn = player.conn("it");
-        let mut got = json!({"link": player.world.node.link(conn).is_some()});
+        let mut got = json!({"link": player.world.node.internals().link(conn).is_some()});
         for (name, output) in player.take() {
             match (&*name, &output) {
                 ("it", Output::Close(why)) => {

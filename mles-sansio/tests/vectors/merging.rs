@@ -82,7 +82,13 @@ impl Case {
         } else {
             let link = text(&step["said"]);
             let conn = player.conn(link);
-            let uid = player.world.node.link(conn).unwrap().to_string();
+            let uid = player
+                .world
+                .node
+                .internals()
+                .link(conn)
+                .unwrap()
+                .to_string();
             let mut frame = json!({"uid": uid, "peer": true});
             for (name, value) in step.as_object().unwrap() {
                 if name != "said" {

@@ -66,7 +66,7 @@ impl Case {
 
     fn linked(&mut self, uid: &str, name: String) -> Value {
         let conn = self.player.conn(&name);
-        let link = self.player.world.node.link(conn).is_some();
+        let link = self.player.world.node.internals().link(conn).is_some();
         if link {
             self.links.insert(uid.to_owned(), name);
         }

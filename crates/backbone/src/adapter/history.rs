@@ -1,8 +1,8 @@
 //! Carries deletions and losses between the node and the engine (spec: G2.5 to G2.9).
 
-use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::history::{Deletion, Loss};
-use mles_sansio::peering::prefixes::PrefixFrame;
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::prefix_frame::PrefixFrame;
 use mles_sansio::{CloseReason, Frame, NodeId, Violation};
 
 use super::{Adapter, Joined, close};

@@ -3,7 +3,8 @@
 use std::collections::{HashSet, VecDeque};
 
 use mles_sansio::client::HistoryOptions;
-use mles_sansio::feed::{Item, List, REPLAY_MAX, compose_header};
+use mles_sansio::feed::{List, REPLAY_MAX};
+use mles_sansio::unstable::{Item, compose_header};
 use mles_sansio::{EntryId, HEADER_MAX, Sent};
 
 use super::{Cursor, Update};

@@ -187,7 +187,7 @@ fn json_line(update: &Update) -> Option<String> {
             line.push('\n');
         }
         Update::Status(Event::Resumed { gap_possible: true }) => {
-            line += mles_sansio::history::GAP_NOTICE
+            line += mles_sansio::unstable::GAP_NOTICE
         }
         Update::Status(_) | _ => return None,
     }

@@ -1,7 +1,7 @@
 //! Files in binary messages (spec/chat.md, "Files").
 
 use mles_sansio::Frame;
-use mles_sansio::alert::Captioned;
+use mles_sansio::unstable::Captioned;
 
 use super::NAME_MAX;
 use crate::io::text::is_display_control;

@@ -1,15 +1,15 @@
 //! The lines of a feed (spec: Z4.1).
 
 use mles_sansio::Frame;
-use mles_sansio::feed::Item;
-use mles_sansio::history::GAP_NOTICE;
+use mles_sansio::unstable::GAP_NOTICE;
+use mles_sansio::unstable::Item;
 
 use super::{Format, Reader};
 use crate::json;
 use crate::json::line::Line;
 
 impl Reader {
-    /// Like [`new`](Self::new), for a header from [`compose_header`](mles_sansio::feed::compose_header).
+    /// Like [`new`](Self::new), for a header from [`compose_header`](mles_sansio::unstable::compose_header).
     #[must_use]
     pub fn of_feed(header: Frame, head: Vec<u8>, follows: bool, is_chunked: bool) -> Self {
         Self {

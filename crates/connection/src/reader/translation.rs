@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use mles_common::websocket::encode_header;
-use mles_sansio::feed::Item;
+use mles_sansio::unstable::Item;
 use mles_sansio::{CloseReason, Frame, Kind, Violation};
 
 use super::{BINARY, Format, PING, Reader, Stage, TEXT};

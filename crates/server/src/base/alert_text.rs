@@ -1,7 +1,7 @@
 //! Fits a title into an alert (spec: Q3.11), and shows an alert to people.
 
 use mles_sansio::alert::{Alert, Priority};
-use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version};
+use mles_sansio::unstable::sequence::{State, TAG_PREFIX, Version};
 
 /// Limit on a title, in characters.
 const TITLE_MAX: usize = 200;

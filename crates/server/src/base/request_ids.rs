@@ -106,7 +106,7 @@ impl AcceptedRequest {
 impl RequestIds {
     pub(crate) fn find(&self, node: &Node, name: u128) -> Option<&AcceptedRequest> {
         let request = self.by_name.get(&name)?;
-        (node.age_of(request.receipt.ts) < LIFETIME).then_some(request)
+        (node.internals().age_of(request.receipt.ts) < LIFETIME).then_some(request)
     }
 
     /// Returns the requests that had to go. In a full table, the owner with the most requests loses its oldest one.

@@ -132,7 +132,7 @@ impl Queue {
         let mut note = |it: Stored| {
             changes.add_loss(it.channel, it.record.origin, (it.record.seq, it.record.ts));
         };
-        for evicted in new.extract_if(.., |it| !node.holds(&it.channel, &it.record)) {
+        for evicted in new.extract_if(.., |it| !node.internals().holds(&it.channel, &it.record)) {
             state.cost -= evicted.record.cost();
             *has_skipped_large |= config.history_evicts_early(&evicted.channel, &evicted.record);
             if evicted.is_announcement() {
@@ -222,7 +222,7 @@ impl Queue {
             waiting.listed.push(Stored {
                 channel: channel.clone(),
                 record: record.clone(),
-                who: node.who(at).cloned(),
+                who: node.internals().who(at).cloned(),
             });
             *last_listed = Some(at);
         }

@@ -7,7 +7,7 @@ use std::fs::File;
 use bytes::Bytes;
 use mles_sansio::EntryId;
 use mles_sansio::history::{Archived, Fetch, Fetched, Position, Progress, Retentions};
-use mles_sansio::internal::{Found, Visitor, Wanted};
+use mles_sansio::unstable::{Found, Visitor, Wanted};
 
 use crate::history::base::platform::Machine;
 use crate::history::base::selection::{Candidate, Filter, UnknownHole};

@@ -6,8 +6,9 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
 use mles_common::io::thread::lock;
-use mles_sansio::history::{Commit, Copies, Deletion, Fetch, Fetched, Input, Loss, Retentions};
+use mles_sansio::history::{Commit, Deletion, Fetch, Fetched, Input, Loss, Retentions};
 use mles_sansio::silence::WATCHES_MAX;
+use mles_sansio::unstable::Copies;
 use mles_sansio::{Config, Name, NodeId, Record, silence};
 
 use crate::Node;
@@ -321,7 +322,7 @@ impl Recorder {
     /// `Event::Shutdown`: the node accepts no more messages, and the file must not wait for slow clients.
     pub(crate) fn close(&mut self, node: &Node) {
         if let Some(writer) = &mut self.writer {
-            *lock(&writer.queue.last_stamps) = node.stamps();
+            *lock(&writer.queue.last_stamps) = node.internals().stamps();
             writer.put();
             writer.queue.close();
         }

@@ -7,7 +7,8 @@ use std::time::Instant;
 
 use mles_common::io::thread::lock;
 use mles_sansio::Config;
-use mles_sansio::history::{Copies, Input};
+use mles_sansio::history::Input;
+use mles_sansio::unstable::Copies;
 
 use crate::history::base::changes::{Changes, Missed, Stored, Turn};
 use crate::history::base::claim::Owner;

@@ -6,7 +6,7 @@ use jiff::tz::Offset;
 use mles_common::io::text::is_blank;
 use mles_sansio::access::Rule;
 use mles_sansio::control::SendRate;
-use mles_sansio::history::TimeNote;
+use mles_sansio::unstable::TimeNote;
 
 use super::line::{DATE_FORM, DAY_MICROS, Mistake, is_date, parse_last_day};
 use super::{dates, rate};

@@ -60,7 +60,7 @@ pub(crate) struct NodeCounters {
     pub(crate) closes: BTreeMap<CloseCause, u64>,
     /// `None` if the server has no peers; the log line then omits links.
     pub(crate) place: Option<TreePosition>,
-    pub(crate) repairs: Vec<mles_sansio::history::RepairStatus>,
+    pub(crate) repairs: Vec<mles_sansio::unstable::RepairStatus>,
 }
 
 /// The server's position in the tree of servers. The ids change at every start.

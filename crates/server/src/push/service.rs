@@ -159,7 +159,7 @@ impl Push {
                 continue;
             }
 
-            let preview = node.preview(&subscription.channel, alarm.id);
+            let preview = node.internals().preview(&subscription.channel, alarm.id);
             let content = Content::Message {
                 uid,
                 text: preview.as_ref().and_then(|preview| preview.text.clone()),

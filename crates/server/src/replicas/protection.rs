@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use mles_common::io::thread::lock;
 use mles_sansio::history::Input;
-use mles_sansio::internal::protection::Profile;
+use mles_sansio::unstable::protection::Profile;
 use partners::Partner;
 use record::Record;
 pub(crate) use report::Report;

@@ -8,8 +8,8 @@ use std::sync::mpsc::Receiver;
 use std::time::Instant;
 
 use mles_sansio::history::{Archive, Fetch, Retentions};
-use mles_sansio::internal::{Found, Page, PageRequest};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::{Found, Page, PageRequest};
 use mles_sansio::{Config, EntryId, Frame, Now, Output, Seed, header};
 
 use crate::Node;
@@ -238,8 +238,13 @@ impl Services {
                 },
             )
             .ok()?;
-        let header =
-            header::compose_watcher("http", &caller.channel, caller.key.as_ref(), None, since)?;
+        let header = mles_sansio::unstable::compose_watcher(
+            "http",
+            &caller.channel,
+            caller.key.as_ref(),
+            None,
+            since,
+        )?;
         match fields.is_empty() {
             true => Some(header),
             false => header::with_members(&header, &fields),

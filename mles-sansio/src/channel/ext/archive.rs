@@ -5,10 +5,11 @@ use core::hash::{Hash, Hasher};
 
 use super::losses::{Losses, Mark};
 use super::survey::SurveyState;
-use crate::api::{Config, Entry, EntryId, Instant, NodeId, Record};
+use crate::api::Config;
 use crate::channel::Channel;
-use crate::history::IdRange;
 use crate::history::stamps::{Change, Stamps};
+use crate::history::{FETCH_BYTES, Fetch, IdRange};
+use crate::types::{Entry, EntryId, Instant, NodeId, Record};
 use crate::wire::header;
 
 #[derive(Clone, Debug)]
@@ -65,7 +66,7 @@ impl ArchiveState {
 impl Channel {
     /// Whether the archive of a kept channel may have messages for the window (V4.4).
     pub(crate) fn needs_refill(&self, config: &Config) -> bool {
-        match self.archive.refill {
+        match self.ext.archive.refill {
             Refill::Due => self.history.messages().count() < config.history_limit,
             Refill::Requested => true,
             Refill::Done => false,
@@ -109,9 +110,22 @@ impl Channel {
     }
 
     /// A message that arrives after its deletion only counts as accepted (V3.1).
-    pub(crate) fn skip_deleted(&mut self, own: NodeId, entry: &mut Entry, origins: usize) {
+    pub(crate) fn ext_skip_deleted(&mut self, own: NodeId, entry: &mut Entry, origins: usize) {
         if !self.has_accepted(own, entry) {
             self.count_as_accepted(own, entry, origins);
         }
+    }
+}
+
+/// A refilled window gets no larger message, except for the newest. In bytes.
+const REFILL_PAYLOAD_MAX: u64 = 16 << 10;
+
+impl Fetch {
+    /// Asks for the messages of an evicted window.
+    pub(crate) fn ask_for_window(&mut self, config: &Config, expired_before: u64) {
+        // A refill that exceeded the budget would evict itself, and end the session that waits for it.
+        self.bytes = FETCH_BYTES.min(config.history_bytes / 8);
+        self.expired_before = expired_before;
+        (self.last, self.stubs) = (Some(config.history_limit as u64), Some(REFILL_PAYLOAD_MAX));
     }
 }

@@ -3,9 +3,10 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use crate::api::{GroupId, Name};
+use crate::channel::Channel;
 use crate::channel::channels::Channels;
-use crate::channel::{Channel, Losses, Mark, Noticed};
+use crate::channel::ext::{Losses, Mark, Noticed};
+use crate::types::{GroupId, Name};
 
 /// The number of forgotten channels whose names are remembered.
 const FORGOTTEN_MAX: usize = 256;
@@ -55,7 +56,7 @@ impl Forgotten {
             .newest_messages()
             .map(|record| Mark::of_entry(record, noticed).stamped(record.stamp));
         let has_expired = history.messages().next().is_some();
-        for mark in history.losses.own().copied().chain(expired) {
+        for mark in history.ext.losses.own().copied().chain(expired) {
             self.add(&channel.name, mark, has_expired);
         }
     }
@@ -117,6 +118,7 @@ impl Channels {
         let held = self.iter_from(GroupId(0)).flat_map(|(_, channel)| {
             channel
                 .history
+                .ext
                 .losses
                 .iter()
                 .map(|mark| (&channel.name, mark))
@@ -125,16 +127,16 @@ impl Channels {
             .chain(self.forgotten_losses())
             .filter(|(_, mark)| mark.stamp > mark.ts);
         late.map(|(name, mark)| (&**name, mark.id().server, mark.stamp))
-            .chain(self.forgotten.earlier.map(|lost| ("", 0, lost.stamp)))
+            .chain(self.ext.forgotten.earlier.map(|lost| ("", 0, lost.stamp)))
     }
 
     /// Takes an item of [`late_losses`](Self::late_losses) from the previous run.
     pub(crate) fn restore_late_loss(&mut self, name: &str, server: u64, stamp: u64) {
         let Forgotten {
             recent, earlier, ..
-        } = &mut self.forgotten;
+        } = &mut self.ext.forgotten;
         if let Some(channel) = self.by_name.get(name).and_then(|id| self.by_id.get_mut(id)) {
-            channel.history.losses.restore_stamp(server, stamp);
+            channel.history.ext.losses.restore_stamp(server, stamp);
         } else if let Some(channel) = recent.iter_mut().find(|channel| *channel.name == *name) {
             channel.losses.restore_stamp(server, stamp);
             channel.lost.stamp = channel.lost.stamp.max(stamp);
@@ -146,6 +148,7 @@ impl Channels {
     /// The losses of the forgotten channels that have not been created again.
     pub(crate) fn forgotten_losses(&self) -> impl Iterator<Item = (&Name, &Mark)> {
         let channels = self
+            .ext
             .forgotten
             .recent
             .iter()

@@ -2,11 +2,12 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{ConnId, EntryId, NodeId, Record};
-use crate::channel::{Channel, Mark, Noticed};
+use crate::channel::Channel;
+use crate::channel::ext::{Mark, Noticed};
+use crate::envelope::Since;
 use crate::history::log::DeletionLog;
 use crate::history::stamps::Stamps;
-use crate::wire::envelope::Since;
+use crate::types::{ConnId, EntryId, NodeId, Record};
 use crate::wire::header::announces;
 
 /// A client's request, compared with the window of its channel.
@@ -67,7 +68,7 @@ impl Comparison<'_> {
             ..
         } = self.channel;
         let lacks = |id: EntryId, ts| id.server == mark.id().server && self.lacks(id, ts);
-        let mut lost = history.losses.despite_wait();
+        let mut lost = history.ext.losses.despite_wait();
         // An eviction can have advanced the date of a later loss.
         lost.any(|loss| loss.id() == mark.id() || lacks(loss.id(), loss.ts))
             || waiting.evicted_before(conn).any(|entry| {
@@ -104,7 +105,7 @@ impl Comparison<'_> {
 
     /// Whether the archive may have messages for the client that the window lacks.
     pub(crate) fn needs_archive(&self) -> bool {
-        let is_before_window = self.floor.max(self.left_at()) < self.channel.archive.known_from;
+        let is_before_window = self.floor.max(self.left_at()) < self.channel.ext.archive.known_from;
         is_before_window || self.losses().next().is_some() || self.is_unplaced() // V4.3
     }
 
@@ -124,7 +125,7 @@ impl Comparison<'_> {
 
     /// The losses that the client lacks.
     pub(crate) fn losses(&self) -> impl Iterator<Item = &Mark> {
-        let marks = self.channel.history.losses.iter();
+        let marks = self.channel.history.ext.losses.iter();
         marks.filter(|mark| self.lacks(mark.id(), mark.ts))
     }
 
@@ -139,6 +140,7 @@ impl Comparison<'_> {
                     .any(|entry| entry.origin == mark.origin && entry.seq >= mark.seq)
         };
         history
+            .ext
             .losses
             .own()
             .filter(is_uncovered)
@@ -162,6 +164,7 @@ impl Comparison<'_> {
         let losses = self
             .channel
             .history
+            .ext
             .losses
             .iter()
             .map(|it| (it.id(), it.ts));
@@ -174,11 +177,16 @@ impl Comparison<'_> {
         let (channel, id) = (self.channel, self.since?.first()?);
         let seen = channel.numbers_seen(self.own, id.server);
         let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&id.number))
-            || channel.history.losses.iter().any(|mark| mark.id() == id)
+            || channel
+                .history
+                .ext
+                .losses
+                .iter()
+                .any(|mark| mark.id() == id)
             || self.accounts_for_run(id.server);
         let deletion = self.deletions.find(&channel.name, id);
         let is_deleted = deletion
-            .is_some_and(|it| it.newest >= channel.archive.known_from || self.remembers_losses);
+            .is_some_and(|it| it.newest >= channel.ext.archive.known_from || self.remembers_losses);
         (!is_seen && !is_deleted).then_some(id) // V2.3
     }
 
@@ -195,7 +203,7 @@ impl Comparison<'_> {
         let seen = channel.numbers_seen(self.own, id.server);
         let is_earlier = seen.is_some_and(|(low, _)| id.number < low) && self.has_a_message();
         let covers = |it: &EntryId| it.server == id.server && it.number >= id.number;
-        let is_known_above = channel.archive.upstream_numbers.iter().any(covers);
+        let is_known_above = channel.ext.archive.upstream_numbers.iter().any(covers);
         // The answer to its previous join has reported the gap, and nothing has happened since.
         let was_told = self.has_joined_here && channel.known_messages().next().is_none();
         (!is_earlier && !is_known_above && !was_told).then_some(id)
@@ -211,7 +219,7 @@ impl Comparison<'_> {
         let Some(since) = self.since else {
             return false;
         };
-        let starts_earlier = self.floor < self.channel.archive.known_from;
+        let starts_earlier = self.floor < self.channel.ext.archive.known_from;
         let is_stranger = !self.has_joined_before && starts_earlier; // V2.3
         if since.first().is_none() {
             return is_stranger && !self.has_last;
@@ -222,7 +230,7 @@ impl Comparison<'_> {
         };
         // An upstream with the extension would have reported the skipped messages as lost.
         let trusts_losses =
-            !self.channel.archive.upstream_numbers.is_empty() && self.has_a_message();
+            !self.channel.ext.archive.upstream_numbers.is_empty() && self.has_a_message();
         let has_skips = !trusts_losses && since.iter().any(skips);
         self.unknown_id().is_some() || starts_earlier && has_skips // V2.3
     }
@@ -244,7 +252,7 @@ impl Channel {
             true => Some((self.seq_at_creation + 1, self.seq)),
             false => self.versions.numbers_of(server),
         };
-        let mut losses = self.history.losses.own();
+        let mut losses = self.history.ext.losses.own();
         match losses.find(|mark| mark.id().server == server) {
             // A loss stands for all earlier messages too.
             Some(lost) => Some((1, accepted.map_or(0, |(_, high)| high).max(lost.seq))),
@@ -260,7 +268,7 @@ impl Channel {
         unix: u64,
     ) -> impl Iterator<Item = (Mark, bool)> {
         // A channel that has had no entry yet knows nothing before now.
-        let ts = self.archive.known_from.min(unix).max(1);
+        let ts = self.ext.archive.known_from.min(unix).max(1);
         let firsts = self
             .versions
             .firsts()
@@ -274,7 +282,7 @@ impl Channel {
                 noticed: Noticed::Earlier,
                 stamp: ts,
             });
-        let losses = self.history.losses.iter().map(|mark| (*mark, false));
+        let losses = self.history.ext.losses.iter().map(|mark| (*mark, false));
         unknown.map(|mark| (mark, true)).chain(losses)
     }
 }

@@ -4,8 +4,8 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use crate::api::{Entry, EntryId, Name, NodeId};
 use crate::history::{GeneralLoss, Loss};
+use crate::types::{Entry, EntryId, Name, NodeId};
 
 /// Limit on the origins with a loss. It matches the default limit on a version vector.
 const ORIGINS_MAX: usize = 257;

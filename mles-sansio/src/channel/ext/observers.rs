@@ -5,12 +5,11 @@
 use alloc::vec::Vec;
 use core::ops::Bound;
 
-use crate::access::Channels as Pattern;
-use crate::access::Floor;
-use crate::api::{GroupId, Name};
+use crate::access::{Channels as Pattern, Floor};
 use crate::channel::Channel;
 use crate::channel::channels::Channels;
 use crate::feed::Scope;
+use crate::types::{GroupId, Name};
 
 /// A group of feeds, or [`GroupId::SILENCE`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -23,7 +22,7 @@ pub(crate) struct Observer {
 impl Channel {
     /// Whether it exists only because an observer names it.
     pub(crate) fn is_merely_held(&self) -> bool {
-        self.holds > 0 && self.members.is_empty() && self.history.is_empty()
+        self.ext.holds > 0 && self.members.is_empty() && self.history.is_empty()
     }
 
     /// The groups of the feeds that may read a message with this position and date.
@@ -32,7 +31,7 @@ impl Channel {
             let is_visible = it.from.admits_at(ts, date); // Z2.1
             is_visible && it.id != GroupId::SILENCE
         };
-        self.observers.iter().filter(reads)
+        self.ext.observers.iter().filter(reads)
     }
 }
 
@@ -45,21 +44,21 @@ impl Channels {
         }
         for (group, from) in self.matching(scope) {
             if let Some(channel) = self.by_id.get_mut(&group) {
-                channel.observers.reserve_exact(1); // Most channels have one.
-                channel.observers.push(Observer { id, from });
+                channel.ext.observers.reserve_exact(1); // Most channels have one.
+                channel.ext.observers.push(Observer { id, from });
             }
         }
         if scope.has_prefix() {
-            self.prefixes.push((id, scope.clone()));
+            self.ext.prefixes.push((id, scope.clone()));
         }
     }
 
     /// Undoes [`observe`](Self::observe). Returns the channels that the observer has held.
     pub(crate) fn stop_observing(&mut self, id: GroupId, scope: &Scope) -> Vec<GroupId> {
-        self.prefixes.retain(|(it, _)| *it != id);
+        self.ext.prefixes.retain(|(it, _)| *it != id);
         for (group, _) in self.matching(scope) {
             if let Some(channel) = self.by_id.get_mut(&group) {
-                channel.observers.retain(|it| it.id != id);
+                channel.ext.observers.retain(|it| it.id != id);
             }
         }
         scope
@@ -71,13 +70,13 @@ impl Channels {
     /// Keeps a channel in use without a member.
     pub(crate) fn hold(&mut self, name: &Name) -> GroupId {
         let group = self.get_or_create(name);
-        self.update(group, |channel| channel.holds += 1);
+        self.update(group, |channel| channel.ext.holds += 1);
         group
     }
 
     pub(crate) fn release(&mut self, name: &str) -> Option<GroupId> {
         let group = self.id(name)?;
-        self.update(group, |channel| channel.holds -= 1);
+        self.update(group, |channel| channel.ext.holds -= 1);
         Some(group)
     }
 
@@ -103,7 +102,7 @@ impl Channels {
 
     /// The groups of the feeds that may read a message of this time, even if its channel does not exist.
     pub(crate) fn feeds_of(&self, name: &str, ts: u64) -> Vec<GroupId> {
-        let existing = self.by_name(name).map(|it| it.observers.clone());
+        let existing = self.by_name(name).map(|it| it.ext.observers.clone());
         let observers = existing.unwrap_or_else(|| self.observers_of_new(name));
         let groups = observers
             .into_iter()
@@ -114,7 +113,7 @@ impl Channels {
 
     /// The prefixes of all observers.
     pub(crate) fn observed_prefixes(&self) -> impl Iterator<Item = &Name> {
-        let patterns = self.prefixes.iter().flat_map(|(_, it)| it.patterns());
+        let patterns = self.ext.prefixes.iter().flat_map(|(_, it)| it.patterns());
         patterns.filter_map(|(pattern, _)| match pattern {
             Pattern::Prefix(prefix) => Some(prefix),
             Pattern::One(_) => None,
@@ -130,7 +129,7 @@ impl Channels {
 
     pub(crate) fn observers_of_new(&self, name: &str) -> Vec<Observer> {
         let mut observers = Vec::new();
-        for (id, scope) in &self.prefixes {
+        for (id, scope) in &self.ext.prefixes {
             if let Some(from) = scope.floor(name) {
                 observers.reserve_exact(1);
                 observers.push(Observer { id: *id, from });

@@ -5,8 +5,8 @@ use core::cell::OnceCell;
 
 use crate::access::{Floor, Original, Sight};
 use crate::alert::relation::{Reference, Role};
-use crate::api::{EntryId, Record};
 use crate::channel::Channel;
+use crate::types::{EntryId, Record};
 
 pub(crate) struct Originals<'a> {
     channel: &'a Channel,
@@ -35,7 +35,7 @@ impl Originals<'_> {
         let next = by_id.range(target..).next().map(|(_, next)| *next);
 
         // The mark of a loss outlasts the evicted messages that it covers.
-        let mut losses = self.channel.history.losses.iter();
+        let mut losses = self.channel.history.ext.losses.iter();
         let loss = losses.find(|mark| mark.id().server == target.server && mark.id() >= target);
         match (Original::of(&record.uid, target, next)?, loss) {
             (Original::NotAfter(ts), Some(mark)) => Some(Original::NotAfter(ts.min(mark.ts))),

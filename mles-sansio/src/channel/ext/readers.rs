@@ -1,8 +1,8 @@
 //! The readers of a message that do not get the plain broadcast.
 
 use crate::alert::relation::may_refer;
-use crate::api::Record;
 use crate::channel::Channel;
+use crate::types::Record;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Readers {
@@ -19,13 +19,13 @@ pub(crate) struct Readers {
 
 impl Channel {
     pub(crate) fn readers(&self, record: &Record) -> Readers {
-        let floor = self.members.floor;
+        let floor = self.members.ext.floor;
         Readers {
-            with_token: self.members.with_token,
-            with_stubs: self.members.with_stubs,
+            with_token: self.members.ext.with_token,
+            with_stubs: self.members.ext.with_stubs,
             is_restricted: !floor.admits(record) || floor.hides_any() && may_refer(&record.frame),
-            is_observed: !self.observers.is_empty(),
-            has_subscriptions: self.has_subscriptions,
+            is_observed: !self.ext.observers.is_empty(),
+            has_subscriptions: self.ext.has_subscriptions,
         }
     }
 }

@@ -7,10 +7,11 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 
-use crate::api::{EntryId, Instant, NodeId};
-use crate::channel::{Channel, Mark, Noticed};
+use crate::channel::Channel;
+use crate::channel::ext::{Mark, Noticed};
 use crate::history::log::DeletionLog;
 use crate::history::{Position, Survey};
+use crate::types::{EntryId, Instant, NodeId};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum SurveyState {
@@ -65,7 +66,7 @@ impl Channel {
             let seen = self.numbers_seen(own, mark.id().server);
             let is_seen = seen.is_some_and(|(low, high)| (low..=high).contains(&mark.seq));
             if !is_seen && deletions.find(&self.name, mark.id()).is_none() {
-                self.history.losses.record(mark);
+                self.history.ext.losses.record(mark);
             }
             if mark.origin != own {
                 self.versions
@@ -78,7 +79,7 @@ impl Channel {
         }
         for &Position { ts, id } in &survey.outside_window {
             if lacking.contains(&id) && deletions.find(&self.name, id).is_none() {
-                self.history.losses.record(Mark {
+                self.history.ext.losses.record(Mark {
                     origin: self.origin_of(own, id.server),
                     seq: id.number,
                     ts,
@@ -87,7 +88,7 @@ impl Channel {
                 });
             }
         }
-        self.archive.survey = SurveyState::Done {
+        self.ext.archive.survey = SurveyState::Done {
             created: survey.created,
             first_use: survey.oldest.unwrap_or(unix).min(unix),
         };
@@ -96,10 +97,10 @@ impl Channel {
     /// The time from which this node asks a peer for archived messages, before the retention
     /// applies. An upper end also wants what was sent below before it first saw the channel.
     pub(crate) fn archive_start(&self, is_upper_end: bool) -> Option<u64> {
-        let SurveyState::Done { created, first_use } = self.archive.survey else {
+        let SurveyState::Done { created, first_use } = self.ext.archive.survey else {
             return None;
         };
-        let first_use = first_use.min(self.archive.known_from);
+        let first_use = first_use.min(self.ext.archive.known_from);
         let start = match is_upper_end {
             true => first_use.min(created),
             false => first_use,
@@ -111,7 +112,7 @@ impl Channel {
     /// id that only has the right start.
     pub(crate) fn origin_of(&self, own: NodeId, server: u64) -> NodeId {
         let accepted = self.versions.iter().map(|(origin, _)| origin);
-        let lost = self.history.losses.iter().map(|mark| mark.origin);
+        let lost = self.history.ext.losses.iter().map(|mark| mark.origin);
         let mut known = accepted.chain(lost).chain([own]);
         let found = known.find(|origin| origin.0 >> 80 == u128::from(server));
         found.unwrap_or(NodeId(u128::from(server) << 80))

@@ -1,58 +1,33 @@
-//! The frames of a replay, bare or with envelopes (spec: J2, E1, E2).
+//! The frames of a replay (spec: J2).
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::{History, Position, Stored};
-use crate::api::{Frame, Record};
-use crate::history::Stub;
-use crate::wire::{envelope, replay};
+use super::History;
+use crate::types::{Frame, Record};
 
 /// The frames of a replay, and the memory that only this replay holds, in bytes.
 #[derive(Debug, Default)]
 pub(crate) struct ReplayContent {
     pub(super) frames: Vec<Frame>,
     pub(super) evicted_cost: u64,
-    /// Receipts, stubs and the frames before the window.
+    /// Frames that are not in the history, which only extensions add.
     pub(super) own_cost: u64,
 }
 
-impl ReplayContent {
-    /// Puts frames before those of the window.
-    pub(crate) fn after(mut self, mut prefix: Vec<Frame>) -> Self {
-        if !prefix.is_empty() {
-            self.own_cost += prefix.iter().map(|it| it.payload.len() as u64).sum::<u64>();
-            prefix.append(&mut self.frames);
-            self.frames = prefix;
-        }
-        self
-    }
-}
-
-/// How an entry appears in a replay with envelopes.
-pub(crate) enum Form {
-    Omitted,
-    Entry,
-    /// As the receipt of the joiner's message with this number.
-    Receipt(u64),
-    /// Without its payload.
-    Stub(Stub),
-}
-
 impl History {
-    /// The bare frames, oldest first. `evicted` has the entries that were evicted since the joiner
+    /// The frames of a replay, oldest first. `evicted` has the entries that were evicted since the joiner
     /// began to wait (W1.3).
-    pub(crate) fn bare_frames<'a>(
+    pub(crate) fn frames(
         &self,
-        evicted: impl Iterator<Item = &'a Record>,
+        evicted: &[&Record],
         is_omitted: impl Fn(&Record) -> bool,
     ) -> ReplayContent {
-        let mut evicted = evicted.peekable();
+        let mut evicted = evicted.iter().copied().peekable();
         let mut content = ReplayContent::default();
         let entries = self.lists.iter().map(|list| list.len());
         content.frames.reserve(entries.sum());
         let mut put = |record: &Record, is_evicted: bool| {
-            if !is_omitted(record) && !self.is_repeat(record) {
+            if !is_omitted(record) && !self.ext_is_hidden(record) {
                 content.frames.push(record.frame.clone()); // J2.2
                 content.evicted_cost += if is_evicted { record.cost() } else { 0 };
             }
@@ -65,71 +40,5 @@ impl History {
         }
         evicted.for_each(|newer| put(newer, true));
         content
-    }
-
-    /// The same with envelopes.
-    pub(crate) fn enveloped_frames<'a>(
-        &mut self,
-        evicted: impl Iterator<Item = &'a Record>,
-        form: impl Fn(&Record) -> Form,
-    ) -> ReplayContent {
-        let mut content = ReplayContent::default();
-        let mut frames = Vec::new();
-        let mut own = |frame: Frame| {
-            content.own_cost += frame.payload.len() as u64;
-            frame
-        };
-        let repeats = Vec::from_iter(self.repeats());
-        for stored in self.lists.iter_mut().flatten() {
-            let frame = match form(&stored.record) {
-                Form::Omitted => continue,
-                Form::Entry | Form::Stub(_) if repeats.contains(&stored.record.id()) => continue, // V7.6
-                Form::Entry => stored.enveloped(),
-                Form::Receipt(number) => own(envelope::receipt(&stored.record, number)),
-                Form::Stub(stub) => own(replay::stub(&stored.record, stub)),
-            };
-            frames.push((stored.record.order(), frame));
-        }
-        for record in evicted {
-            let frame = match form(record) {
-                Form::Omitted => continue,
-                Form::Entry => {
-                    content.evicted_cost += record.cost();
-                    envelope::entry(record)
-                }
-                Form::Receipt(number) => own(envelope::receipt(record, number)),
-                Form::Stub(stub) => own(replay::stub(record, stub)),
-            };
-            frames.push((record.order(), frame));
-        }
-        order_by_number(&mut frames); // E1.7
-        frames.sort_unstable_by_key(|(position, _)| *position);
-        content.frames = frames.into_iter().map(|(_, frame)| frame).collect();
-        content
-    }
-}
-
-impl Stored {
-    /// The frame with its envelope. All replays share it, and the payload is kept only once.
-    fn enveloped(&mut self) -> Frame {
-        let record = &mut self.record;
-        let frame = self.enveloped.get_or_insert_with(|| {
-            let frame = envelope::entry(record);
-            let start = frame.payload.len() - record.frame.payload.len();
-            record.entry.frame.payload = frame.payload.slice(start..);
-            Box::new(frame)
-        });
-        Frame::clone(frame)
-    }
-}
-
-/// Distributes the positions of each origin over its frames in the order of their numbers. That
-/// changes something only if the origin's clock was set back.
-fn order_by_number(frames: &mut [(Position, Frame)]) {
-    let mut positions: Vec<Position> = frames.iter().map(|(position, _)| *position).collect();
-    positions.sort_unstable_by_key(|&(ts, origin, seq)| (origin, ts, seq));
-    frames.sort_unstable_by_key(|&((_, origin, seq), _)| (origin, seq));
-    for (frame, position) in frames.iter_mut().zip(positions) {
-        frame.0 = position;
     }
 }

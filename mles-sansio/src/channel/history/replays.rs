@@ -5,7 +5,7 @@ use core::ops::Bound;
 
 use super::{History, ReplayContent};
 use crate::Arc;
-use crate::api::{ConnId, Frame, Instant};
+use crate::types::{ConnId, Frame, Instant};
 
 /// Overhead of an unfinished replay per frame, in bytes: its list of frames (L3.9).
 const REPLAY_COST: u64 = 48;

@@ -12,7 +12,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::api::Frame;
+use crate::types::Frame;
 
 /// What is needed to recognise a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -7,9 +7,9 @@ use core::time::Duration;
 
 use super::recent_frames::{RecentFrames, ReplayCursor, Seen};
 use super::replay_match;
-use crate::api::{Frame, Instant, Name};
 use crate::client::queue::cost;
-use crate::wire::envelope::Envelope;
+use crate::envelope::Envelope;
+use crate::types::{Frame, Instant, Name};
 
 /// A replay that may still continue.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ use crate::node::Node;
 impl Node {
     /// Ends the sessions of expired keys before an input.
     #[inline]
-    pub(crate) fn check_keys(&mut self, input: &Input) {
+    pub(crate) fn ext_before_input(&mut self, input: &Input) {
         // New rules may extend a key that has just expired.
         if self.sessions.has_expired_grant(self.cx.now.unix) && !matches!(input, Input::SetRules(_))
         {
@@ -18,13 +18,13 @@ impl Node {
     }
 
     pub(crate) fn set_access_rules(&mut self, mut rules: Arc<Rules>) {
-        if rules.upgrade != self.cx.upgrade {
-            Arc::make_mut(&mut rules).upgrade = self.cx.upgrade;
+        if rules.upgrade != self.cx.ext.upgrade {
+            Arc::make_mut(&mut rules).upgrade = self.cx.ext.upgrade;
         }
         for after in rules.iter().filter_map(|rule| rule.after) {
-            self.cx.raise_counter(after); // V8.1
+            self.cx.ext_raise_counter(after); // V8.1
         }
-        self.subscribers.set_rules(&mut self.cx, rules.clone());
+        self.ext.subscribers.set_rules(&mut self.cx, rules.clone());
         let effects = self.sessions.set_rules(&mut self.cx, rules);
         effects.into_iter().for_each(|effect| self.apply(effect));
     }

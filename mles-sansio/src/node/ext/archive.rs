@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 
 use super::deletion::Cause;
 use crate::access::{Rights, Sight};
-use crate::api::{ConnId, EntryId, GroupId, Name, Now, Output, Record};
-use crate::channel::{Channel, Mark, Noticed, Refill};
+use crate::api::Output;
+use crate::channel::Channel;
+use crate::channel::ext::{Mark, Noticed, Refill};
 use crate::history::log::DeletionLog;
 use crate::history::repair::RecentHoles;
 use crate::history::{
@@ -15,14 +16,16 @@ use crate::history::{
 };
 use crate::node::Node;
 use crate::publish::{Caller, Rejection};
+use crate::types::{ConnId, EntryId, GroupId, Name, Now, Record};
 
 impl Node {
     pub(crate) fn handle_history(&mut self, input: Input) {
         match input {
             Input::RestoreDeletion(deletion) => {
                 self.cx
+                    .ext
                     .stamps
-                    .raise(deletion.newest.min(self.cx.clock.counter()));
+                    .raise(deletion.newest.min(self.cx.ext.clock.counter()));
                 self.delete(deletion, Cause::Restored);
             }
             Input::GeneralLoss(loss) => self.record_general_loss(loss),
@@ -46,7 +49,7 @@ impl Node {
                         .as_ref()
                         .and_then(|batch| batch.newest.as_ref())
                     {
-                        self.cx.stamps.raise(newest.stamp);
+                        self.cx.ext.stamps.raise(newest.stamp);
                     }
                     self.sessions.handle_fetched(&mut self.cx, conn, *fetched);
                 }
@@ -71,15 +74,15 @@ impl Node {
                 }
                 Purpose::Foreign => {}
             },
-            Input::StoreFailed => self.cx.stamps.doubt_all(), // Z3.6
+            Input::StoreFailed => self.cx.ext.stamps.doubt_all(), // Z3.6
             Input::Describe(profile) => {
-                if self.cx.archive.profile.as_ref() != Some(&profile) {
-                    self.cx.archive.profile = Some(*profile);
+                if self.cx.ext.archive.profile.as_ref() != Some(&profile) {
+                    self.cx.ext.archive.profile = Some(*profile);
                     self.peering.links.queue_reports();
                 }
             }
             Input::Repair => {
-                self.cx.archive.recent_holes = RecentHoles::default();
+                self.cx.ext.archive.recent_holes = RecentHoles::default();
                 self.peering.links.withdraw_confirmations();
                 self.peering.links.repeat_surveys(&mut self.cx);
                 self.peering.links.schedule_repair(&self.cx, None);
@@ -106,13 +109,15 @@ impl Node {
         let cx = &mut self.cx;
         let recorded = cx.channels.update(group, |channel| {
             let mark = Mark::of(&loss, Noticed::After(channel.seq));
-            channel.history.losses.record_new(mark);
+            channel.history.ext.losses.record_new(mark);
             let accepted = channel.versions.highest(loss.origin).unwrap_or(loss.seq);
-            cx.stamps.reserve(loss.seq.saturating_sub(accepted));
-            (mark, channel.archive.known_from <= loss.ts)
+            cx.ext.stamps.reserve(loss.seq.saturating_sub(accepted));
+            (mark, channel.ext.archive.known_from <= loss.ts)
         });
         if let Some((mark, was_followed)) = recorded {
-            cx.stamps.doubt(&loss.channel, loss.ts, cx.clock.counter()); // Z3.6
+            cx.ext
+                .stamps
+                .doubt(&loss.channel, loss.ts, cx.ext.clock.counter()); // Z3.6
             self.sessions.report_live_gap(cx, group, mark.ts); // V2.4
             self.peering.links.report_loss(cx, group, Some(link), mark); // V5.3
             self.peering.links.schedule_repair(cx, Some(&loss.channel)); // V9.11
@@ -135,14 +140,14 @@ impl Node {
         let channel = cx
             .channels
             .get(group)
-            .filter(|it| it.archive.refill == Refill::Due);
+            .filter(|it| it.ext.archive.refill == Refill::Due);
         let (Some(keep), Some(channel)) = (cx.retention(group), channel) else {
             return;
         };
         let mut fetch = Fetch::with_purpose(Purpose::Refill(group), channel.name.clone());
         fetch.ask_for_window(&cx.config, cx.expired_before(Some(keep)));
         cx.channels
-            .update(group, |it| it.archive.refill = Refill::Requested);
+            .update(group, |it| it.ext.archive.refill = Refill::Requested);
         cx.emit_history(history::Output::Fetch(Box::new(fetch))); // V4.4
     }
 
@@ -156,12 +161,12 @@ impl Node {
             let loss = Loss::new(channel.clone(), record.origin, record.seq, record.ts);
             match message.stub {
                 None => self.restore_entry(&channel, record),
-                Some(_) if self.holds(&channel, &record) => {}
+                Some(_) if self.internals().holds(&channel, &record) => {}
                 Some(_) => {
                     let mark = Mark::of(&loss, Noticed::Earlier).stamped(record.stamp);
                     self.cx
                         .channels
-                        .update(group, |channel| channel.history.losses.record(mark));
+                        .update(group, |channel| channel.history.ext.losses.record(mark));
                 }
             }
         }
@@ -177,18 +182,10 @@ impl Node {
         };
         self.cx
             .channels
-            .update(group, |it| it.archive.refill = next);
+            .update(group, |it| it.ext.archive.refill = next);
         if self.peering.links.is_synced(group) {
             self.sessions.end_waiting(&mut self.cx, &[group]);
         }
-    }
-
-    /// Whether a channel's window has this entry.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn holds(&self, channel: &str, record: &Record) -> bool {
-        let channel = self.cx.channels.by_name(channel);
-        channel.is_some_and(|it| it.history.get(record.order()).is_some())
     }
 
     /// What the windows of all channels have lost. A store that drops evicted messages keeps this
@@ -217,7 +214,7 @@ impl Node {
         let from = floor.position;
         let retentions = self.cx.config.retentions();
         let keep = retentions.and_then(|it| it.kept(&caller.channel));
-        let expired_before = keep.map_or(0, |keep| self.cx.clock.expired_before(keep, now));
+        let expired_before = keep.map_or(0, |keep| self.cx.ext.clock.expired_before(keep, now));
         let channel = self.cx.channels.by_name(&caller.channel).into_iter();
         let histories = channel.clone().map(|it| &it.history);
         let messages = histories.flat_map(|all| all.messages().filter(|it| !all.is_repeat(it))); // V7.6
@@ -234,7 +231,7 @@ impl Node {
         }
         let skips = channel
             .clone()
-            .flat_map(|channel| channel.skips(&self.cx.deletions));
+            .flat_map(|channel| channel.skips(&self.cx.ext.deletions));
         let skips = skips
             .filter(|skip| skip.ts >= from)
             .chain(withheld)
@@ -245,12 +242,14 @@ impl Node {
             losses: losses.filter(|loss| loss.ts >= from).collect(), // V4.5
             deleted: self
                 .cx
+                .ext
                 .deletions
                 .of(&caller.channel)
                 .map(|it| it.range)
                 .collect(),
             deleted_times: self
                 .cx
+                .ext
                 .deletions
                 .of(&caller.channel)
                 .map(|deletion| deletion.newest)
@@ -258,7 +257,7 @@ impl Node {
             skips,
             has_peers: self.cx.config.peering.takes_peers() || self.links().next().is_some(),
             own_server: EntryId::new(self.cx.node_id, 0).server,
-            run_start: self.cx.clock.started,
+            run_start: self.cx.ext.clock.started,
             from,
             floor,
             rules: self.sessions.shared_rules(),
@@ -269,22 +268,13 @@ impl Node {
     /// The record of the deletion that has removed a message, if the log still has it.
     #[must_use]
     pub fn deletion_of(&self, channel: &str, id: EntryId) -> Option<&Deletion> {
-        self.cx.deletions.find(channel, id)
+        self.cx.ext.deletions.find(channel, id)
     }
 
     /// Whether the archive has yet to supply the window of a channel (V4.4).
-    pub(crate) fn is_refilling(&self, group: GroupId) -> bool {
+    pub(crate) fn ext_is_refilling(&self, group: GroupId) -> bool {
         let channel = self.cx.channels.get(group);
-        channel.is_some_and(|channel| channel.archive.refill == Refill::Requested)
-    }
-
-    /// A channel has a new entry. That matters to later losses, and to nodes below that ask for names (Z5).
-    #[inline]
-    pub(crate) fn note_accepted(&mut self, group: GroupId) {
-        self.cx.archive.has_accepted_any = true;
-        if self.peering.links.is_asked_for_names {
-            self.peering.links.note_entry(&self.cx, group);
-        }
+        channel.is_some_and(|channel| channel.ext.archive.refill == Refill::Requested)
     }
 
     /// Passes an entry to the runtime's store, if there is one. `link` is where the entry came from.
@@ -303,7 +293,7 @@ impl Node {
         self.peering
             .links
             .offer_entry(cx, (&channel, group), &record, link);
-        if record.stamp <= record.ts || !cx.stamps.are_stored() {
+        if record.stamp <= record.ts || !cx.ext.stamps.are_stored() {
             record.stamp = 0;
         }
         cx.out.emit(Output::Store {
@@ -321,7 +311,7 @@ impl Channel {
         if !self
             .history
             .iter()
-            .any(|record| self.history.losses.reach(record))
+            .any(|record| self.history.ext.losses.reach(record))
         {
             return Vec::new();
         }
@@ -335,13 +325,13 @@ impl Channel {
         };
         self.history
             .iter()
-            .filter(|record| self.history.losses.reach(record))
+            .filter(|record| self.history.ext.losses.reach(record))
             .filter_map(skip)
             .collect()
     }
 
     fn losses(&self) -> impl Iterator<Item = Loss> {
-        let marks = self.history.losses.iter();
+        let marks = self.history.ext.losses.iter();
         marks.map(|it| it.to_loss(&self.name))
     }
 }

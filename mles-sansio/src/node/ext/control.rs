@@ -3,19 +3,20 @@
 use core::time::Duration;
 
 use crate::access::{Denial, Refusal, Rights};
-use crate::api::{ConnId, GroupId, Name, Now, Output, Record};
+use crate::api::Output;
 use crate::context::ConnEvent;
 use crate::control::buckets::Account;
-use crate::control::{self, ChannelInfo, Filter, Input, SessionInfo, SlowedSender};
+use crate::control::{self, ChannelInfo, Filter, Input, SessionInfo};
 use crate::node::Node;
 use crate::publish::{Caller, Identity};
+use crate::types::{ConnId, GroupId, Name, Now};
 
 impl Node {
     pub(crate) fn handle_control(&mut self, input: Input) {
         let (now, cx) = (self.cx.now.mono, &mut self.cx);
         let answer = match input {
             Input::Kick(filter, duration) => {
-                if duration.is_zero() || cx.blocks.add(now, &filter, duration) {
+                if duration.is_zero() || cx.ext.blocks.add(now, &filter, duration) {
                     let (count, effects) = self.sessions.kick(cx, &filter);
                     effects.into_iter().for_each(|effect| self.apply(effect));
                     control::Output::Kicked(count)
@@ -45,7 +46,7 @@ impl Node {
             Input::Send(conn, uid, frame) => {
                 control::Output::Sent(self.sessions.send_direct(cx, conn, uid, frame))
             }
-            Input::Lift(filter) => control::Output::Lifted(cx.blocks.lift(now, &filter)),
+            Input::Lift(filter) => control::Output::Lifted(cx.ext.blocks.lift(now, &filter)),
             Input::Announce(channel, frame) => {
                 let is_possible = !cx.shutting_down && !channel.is_empty();
                 control::Output::Announced(is_possible.then(|| self.announce(&channel, frame)))
@@ -74,18 +75,18 @@ impl Node {
             return Ok(());
         }
         let (now, who) = (now.mono, identity.who.as_deref());
-        let (client, private) = (identity.terms(), &self.sessions.private_channels);
+        let (client, private) = (identity.terms(), &self.sessions.ext.private_channels);
         if needs == Rights::Write && private.refuses(&self.cx, client, &caller.channel) {
             return Err(Refusal::new(Denial::TooManyChannels, identity.who.clone())); // Y3.3
         }
         let names = (&*identity.uid, &*caller.channel);
-        let blocked = self.cx.blocks.remaining(now, who, names, caller.source);
+        let blocked = self.cx.ext.blocks.remaining(now, who, names, caller.source);
         let limited = || {
             let account = self.account_of(caller, identity);
             let account = account.filter(|_| needs == Rights::Write)?;
             let ready_at = match caller.has_waited {
-                true => self.cx.buckets.bytes_ready_at(now, &account)?,
-                false => self.cx.buckets.ready_at(now, &account)?,
+                true => self.cx.ext.buckets.bytes_ready_at(now, &account)?,
+                false => self.cx.ext.buckets.ready_at(now, &account)?,
             };
             Some((Denial::RateExceeded, ready_at.since(now))) // A8.4
         };
@@ -110,20 +111,27 @@ impl Node {
         };
         let (cx, who) = (&mut self.cx, identity.who.as_ref());
         let times = (cx.now.mono, cx.now.mono + wait);
-        let report = cx.buckets.note_wait(times, &account, who, caller.source);
+        let report = cx
+            .ext
+            .buckets
+            .note_wait(times, &account, who, caller.source);
         cx.out.queue.extend(report.map(Output::Control));
 
         if wait > caller.patience {
             return Denial::RateExceeded;
         }
         let messages = u64::from(!caller.has_waited);
-        cx.buckets.charge(cx.now.mono, &account, messages, 0);
+        cx.ext.buckets.charge(cx.now.mono, &account, messages, 0);
         Denial::Queued
     }
 
     pub(super) fn account_of(&self, caller: &Caller, identity: &Identity) -> Option<Account> {
         let key = identity.key.as_ref();
-        let account = self.cx.buckets.account(&identity.terms, key, caller.source);
+        let account = self
+            .cx
+            .ext
+            .buckets
+            .account(&identity.terms, key, caller.source);
         account.filter(|_| !caller.is_host)
     }
 }
@@ -140,13 +148,6 @@ impl Node {
         last: Option<ConnId>,
     ) -> impl Iterator<Item = SessionInfo> {
         self.sessions.list(&self.cx, now.mono, last)
-    }
-
-    /// Whether [`Input::Kick`] with this filter would close a session. A feed is on each channel that it reads.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn is_selected(&self, filter: &Filter, session: &SessionInfo) -> bool {
-        self.sessions.is_selected(filter, session)
     }
 
     /// The channels in memory, in the order of their ids. Each item costs a pass over its window.
@@ -167,24 +168,8 @@ impl Node {
         })
     }
 
-    /// The messages in a channel's window, in no particular order, each with its [`who`](Self::who).
-    #[doc(hidden)]
-    pub fn messages_of(&self, channel: &str) -> impl Iterator<Item = (&Record, Option<&Name>)> {
-        let channel = self.cx.channels.by_name(channel).into_iter();
-        channel.flat_map(|channel| {
-            let history = &channel.history;
-            history.messages().map(|it| (it, history.who(it.order())))
-        })
-    }
-
-    /// The keys and addresses that are at their send rate.
-    #[doc(hidden)]
-    pub fn slowed_senders(&self, now: Now) -> impl Iterator<Item = SlowedSender> {
-        self.cx.buckets.slowed(now.mono)
-    }
-
     /// The current blocks, each with its remaining time.
     pub fn blocks(&self, now: Now) -> impl Iterator<Item = (&Filter, Duration)> {
-        self.cx.blocks.iter(now.mono)
+        self.cx.ext.blocks.iter(now.mono)
     }
 }

@@ -5,14 +5,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::access::{Rights, owner_or_uid};
+use crate::access::Rights;
 use crate::alert::relation::{Reference, Role, may_refer};
-use crate::api::{ConnId, GroupId, Instant, Name, Record};
+use crate::envelope;
 use crate::history::{self, DeleteRefusal, Deletion};
 use crate::node::Node;
 use crate::publish::Caller;
-use crate::session::report_deletion_to_feeds;
-use crate::wire::envelope;
+use crate::session::ext::report_deletion_to_feeds;
+use crate::types::{ConnId, GroupId, Instant, Name, Record};
 use crate::wire::header::announces;
 
 /// Limit on the deletions of a key without `moderate` in each [`RATE_PERIOD`] (V3.2).
@@ -75,7 +75,7 @@ impl Node {
             if !may_write || !is_author {
                 return Err(DeleteRefusal::NotAuthor);
             }
-            if !self.deletion_rates.admit(now.mono, reader.who) {
+            if !self.ext.deletion_rates.admit(now.mono, reader.who) {
                 return Err(DeleteRefusal::TooMany);
             }
         }
@@ -127,7 +127,7 @@ impl Node {
     /// If a message is an edit of a deleted message: the deletion of that original (V11.2).
     pub(crate) fn deletion_of_original(&self, channel: &str, record: &Record) -> Option<&Deletion> {
         let edit = Reference::of(&record.uid, &record.frame).filter(|it| it.role == Role::Edit)?;
-        let deletion = self.cx.deletions.find(channel, edit.target)?;
+        let deletion = self.cx.ext.deletions.find(channel, edit.target)?;
         deletion.may_be_by(&record.uid).then_some(deletion)
     }
 
@@ -141,14 +141,6 @@ impl Node {
             record.id().into(),
             record.ts,
         ))
-    }
-
-    /// Whether two uids may edit each other's messages.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn is_one_person(&self, one: &str, other: &str) -> bool {
-        let rules = self.sessions.rules();
-        owner_or_uid(rules, one) == owner_or_uid(rules, other)
     }
 
     /// Returns the messages that have left the window.
@@ -170,7 +162,7 @@ impl Node {
         for sent in of_removed.chain(deletion.sent.iter().copied()) {
             self.sessions.remember_sent(cx, &deletion.channel, sent); // V3.4
         }
-        let is_new = !cx.deletions.contains(&deletion);
+        let is_new = !cx.ext.deletions.contains(&deletion);
         // A repeated local deletion reaches the store again, which may have missed the first.
         if matches!(cause, Cause::Local | Cause::Tombstone(_)) || is_new && cause != Cause::Restored
         {
@@ -188,7 +180,7 @@ impl Node {
                 Cause::Link(conn) | Cause::Tombstone(conn) => Some(conn),
                 Cause::Local | Cause::Restored => None,
             };
-            cx.deletions.add(deletion, link);
+            cx.ext.deletions.add(deletion, link);
             self.peering.links.queue_deletions(); // V5.2
             if let Some(group) = group {
                 self.sessions.report_deletion(cx, group, range); // V3.3
@@ -200,7 +192,7 @@ impl Node {
     fn remove_messages(&mut self, group: GroupId, deletion: &Deletion) -> Vec<Record> {
         let (cx, range) = (&mut self.cx, deletion.range);
         self.peering.links.drop_retained(cx, group, range); // V3.1
-        self.subscribers.delete(cx, group, range); // V3.1
+        self.ext.subscribers.delete(cx, group, range); // V3.1
         let removed = cx.channels.update(group, |channel| channel.delete(range));
         let mut removed = removed.unwrap_or_default();
         removed.retain(|it| !announces(&it.frame, &it.uid, &deletion.channel));
@@ -209,6 +201,10 @@ impl Node {
 
     /// The log of deletions, oldest first. It holds 4 MiB, which is about 45,000 records (V3.7).
     pub fn deletions(&self) -> impl Iterator<Item = &Deletion> {
-        self.cx.deletions.since(0).map(|(_, deletion, _)| deletion)
+        self.cx
+            .ext
+            .deletions
+            .since(0)
+            .map(|(_, deletion, _)| deletion)
     }
 }

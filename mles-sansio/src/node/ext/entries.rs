@@ -1,22 +1,23 @@
 //! Sends a message to the members that get envelopes, stubs or receipts (spec: E1, E3, V1.6, V4.5).
 
-use crate::api::{ConnId, GroupId, Output, Record};
-use crate::channel::Readers;
+use crate::api::Output;
 use crate::channel::accept::Accepted;
+use crate::channel::ext::Readers;
+use crate::envelope;
 use crate::node::Node;
 use crate::node::deliver::Sender;
-use crate::wire::envelope;
+use crate::types::{ConnId, GroupId, Record};
 
 impl Node {
     /// Serves the members that do not get the plain broadcast. Returns whether the author is a member with a token.
     #[inline]
-    pub(crate) fn send_envelopes(
+    pub(crate) fn ext_send_other_forms(
         &mut self,
         group: GroupId,
         accepted: &Accepted,
         sender: Sender,
     ) -> bool {
-        let readers = accepted.readers;
+        let readers = accepted.ext.readers;
         let is_needed = readers.is_restricted || readers.with_token > 0;
         let Some(record) = accepted.record.as_ref().filter(|_| is_needed) else {
             return false;
@@ -25,7 +26,7 @@ impl Node {
         self.sessions.note_arrival(cx, group, record);
         let member = sender.member();
         let author = self.sessions.author_with_token(cx, group, member, record);
-        if accepted.is_repeat {
+        if accepted.ext.repeat.is_some() {
             // V7.6: only the author learns of it.
         } else if readers.is_restricted {
             let recipients = (group, member.or(author));
@@ -70,8 +71,13 @@ impl Node {
         let Self { cx, sessions, .. } = self;
         match sender {
             Sender::Joiner(_) => {}
-            Sender::Uploader(_) => sessions.send_upload_receipt(cx, author, record), // Q6.3
-            Sender::Session(_) | Sender::Link(_) | Sender::Bridge(_) | Sender::Caller => {
+            Sender::Ext(super::Sender::Uploader(_)) => {
+                sessions.send_upload_receipt(cx, author, record)
+            } // Q6.3
+            Sender::Session(_)
+            | Sender::Link(_)
+            | Sender::Ext(super::Sender::Bridge(_))
+            | Sender::Ext(super::Sender::Caller) => {
                 sessions.send_receipt(cx, author, record); // E3.1
             }
         }

@@ -1,17 +1,20 @@
 //! What [feeds](crate::feed) mean for links, for callers without a session, and for each message.
 
 use crate::access::Refusal;
-use crate::api::{GroupId, Notice, Now, Output, Record};
-use crate::channel::{Channel, Readers};
+use crate::api::{Notice, Output};
+use crate::channel::Channel;
+use crate::channel::ext::Readers;
 use crate::feed::{self, List, NamesState};
 use crate::node::Node;
 use crate::publish::{Caller, Identity};
-use crate::session::{Joiner, send_to_feeds};
+use crate::session::Joiner;
+use crate::session::ext::send_to_feeds;
+use crate::types::{GroupId, Now, Record};
 use crate::wire::header::announces;
 
 impl Node {
     #[inline(never)]
-    pub(crate) fn open_feed(&mut self, joiner: Joiner) {
+    pub(crate) fn ext_open_feed(&mut self, joiner: Joiner) {
         let (conn, uid, channel) = (joiner.conn, joiner.uid.clone(), joiner.channel.clone());
         let (group, mut awaited) = self.sessions.group_feed(&mut self.cx, &joiner.scope());
         awaited.iter().for_each(|exact| self.follow_use(*exact)); // Z2.5
@@ -50,7 +53,8 @@ impl Node {
         if channel.is_none_or(|it| announces(&record.frame, &record.uid, &it.name)) {
             return;
         }
-        let is_needed = |channel: &&Channel| channel.observers.iter().any(|it| it.from.hides_any());
+        let is_needed =
+            |channel: &&Channel| channel.ext.observers.iter().any(|it| it.from.hides_any());
         let original = channel
             .filter(is_needed)
             .and_then(|channel| channel.originals().of(record));

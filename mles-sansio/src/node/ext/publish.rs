@@ -1,13 +1,14 @@
 //! Messages without a session (spec: Q2, Q3, Q6).
 
 use crate::access::{Denial, Refusal, Rights};
-use crate::api::{EntryId, Frame, GroupId, Key, Name, Now, Output, Record};
-use crate::channel::Position;
+use crate::api::Output;
 use crate::channel::accept::NewMessage;
+use crate::channel::ext::Author;
 use crate::control::SERVER_UID;
 use crate::node::Node;
 use crate::node::deliver::Sender;
 use crate::publish::{Caller, Identity, Published, Rejection, Upload, UploadState};
+use crate::types::{EntryId, Frame, GroupId, Key, Name, Now, Position, Record};
 use crate::wire::header;
 
 /// Checks a request whose channel is not known yet.
@@ -25,7 +26,7 @@ pub fn check_writer(node: &Node, now: Now, key: Option<&Key>) -> Result<(), Reje
         return Ok(());
     }
     let denial = key.map_or(Denial::NoKey, |_| Denial::ReadOnly);
-    let who = node.label_of(now, key)?;
+    let who = node.internals().label_of(now, key)?;
     Err(Rejection::Denied(Refusal::new(denial, who)))
 }
 
@@ -52,30 +53,6 @@ impl Node {
         within_limits.map(|()| identity).map_err(Rejection::Denied)
     }
 
-    /// The name of a key's first current rule. A node without rules, and a client without a key,
-    /// have none.
-    ///
-    /// # Errors
-    ///
-    /// The node does not have the key, or the key has expired.
-    #[doc(hidden)]
-    pub fn label_of(&self, now: Now, key: Option<&Key>) -> Result<Option<Name>, Rejection> {
-        let denied = |denial| Rejection::Denied(Refusal::new(denial, None));
-        let (key, rules) = match (key, self.sessions.rules(), &self.cx.config.key) {
-            (Some(key), Some(rules), _) => (key, rules),
-            (Some(key), None, Some(shared)) if key.digest() != shared.digest() => {
-                return Err(denied(Denial::UnknownKey));
-            }
-            (Some(_) | None, ..) => return Ok(None),
-        };
-        let key = rules.known_key(key).ok_or(denied(Denial::UnknownKey))?;
-        let current = rules
-            .of_key(key)
-            .iter()
-            .find(|it| !it.is_expired(self.cx.dated(now).unix));
-        Ok(Some(current.ok_or(denied(Denial::Expired))?.who.clone()))
-    }
-
     /// Like [`identify`](Self::identify), within a step, which also notes that the caller is at its send rate.
     pub(crate) fn admit(&mut self, caller: &Caller, needs: Rights) -> Result<Identity, Rejection> {
         let identity = self.check_permissions(self.cx.now, caller, needs)?;
@@ -88,7 +65,7 @@ impl Node {
         Err(Rejection::Denied(refusal))
     }
 
-    fn check_permissions(
+    pub(super) fn check_permissions(
         &self,
         now: Now,
         caller: &Caller,
@@ -107,18 +84,7 @@ impl Node {
         identity.map_err(Rejection::Denied)
     }
 
-    /// The state of a caller's [`upload`](Caller::upload).
-    ///
-    /// # Errors
-    ///
-    /// Why the caller may not write to the channel. Its send rate does not matter.
-    #[doc(hidden)]
-    pub fn upload_state(&self, now: Now, caller: &Caller) -> Result<UploadState, Rejection> {
-        self.check_permissions(now, caller, Rights::Write)?;
-        Ok(self.state_of_upload(caller))
-    }
-
-    fn state_of_upload(&self, caller: &Caller) -> UploadState {
+    pub(super) fn state_of_upload(&self, caller: &Caller) -> UploadState {
         let Some(Upload { sent, .. }) = caller.upload.as_deref() else {
             return UploadState::Open;
         };
@@ -138,7 +104,7 @@ impl Node {
 
     pub(super) fn cancel_upload(&mut self, caller: &Caller) {
         if let Some(Upload { sent, .. }) = caller.upload.as_deref()
-            && self.upload_state(self.cx.now, caller) == Ok(UploadState::Open)
+            && self.internals().upload_state(self.cx.now, caller) == Ok(UploadState::Open)
         {
             self.sessions
                 .remember_cancelled(&self.cx, &caller.channel, *sent); // Q6.2
@@ -165,7 +131,9 @@ impl Node {
             if let Some(account) = self.account_of(caller, &sender) {
                 let (cx, length) = (&mut self.cx, frame.payload.len());
                 let messages = u64::from(!caller.has_waited);
-                cx.buckets.charge(cx.now.mono, &account, messages, length); // A8.4
+                cx.ext
+                    .buckets
+                    .charge(cx.now.mono, &account, messages, length); // A8.4
             }
             let (uid, name) = (&sender.uid, &caller.channel);
             let channel = self.cx.channels.by_name(name);
@@ -180,7 +148,11 @@ impl Node {
             self.cx.out.stats.message_bytes += frame.payload.len() as u64;
             let (ts, origin, seq) = self.accept_published(name, &sender, frame, upload);
             let id = EntryId::new(origin, seq);
-            let cursor = self.cx.stamps.cursor(name, id, ts, self.cx.stamps.head());
+            let cursor = self
+                .cx
+                .ext
+                .stamps
+                .cursor(name, id, ts, self.cx.ext.stamps.head());
             self.enforce_budget(self.cx.now);
             let channel = self.cx.channels.by_name(name);
             let is_kept = channel.is_some_and(|it| it.history.get((ts, origin, seq)).is_some());
@@ -189,6 +161,7 @@ impl Node {
                 ts,
                 date: self
                     .cx
+                    .ext
                     .clock
                     .other_date(ts, self.cx.now.unix)
                     .map_or(ts, Into::into),
@@ -225,10 +198,10 @@ impl Node {
         upload: Option<&Upload>,
     ) -> Position {
         let cx = &mut self.cx;
-        let private = &mut self.sessions.private_channels;
+        let private = &mut self.sessions.ext.private_channels;
         let group = private.get_or_create(cx, Some(sender.terms()), name);
         self.peering.links.join_upstream(cx, group); // Q3.4
-        self.bridges.want_once(group); // Q3.4
+        self.ext.bridges.want_once(group); // Q3.4
         let (uid, who) = (sender.uid.clone(), sender.who.clone());
         let sent = upload.map(|upload| upload.sent);
         let uploader = upload.and_then(|upload| {
@@ -238,32 +211,26 @@ impl Node {
         let message = NewMessage {
             uid,
             frame,
-            sent,
-            who,
+            ext: Author { sent, who },
         };
         let accepted = cx.channels.update(group, |channel| {
-            let accepted = channel.accept_own(
-                (&mut cx.clock, cx.now.unix),
-                cx.node_id,
-                message,
-                &mut cx.stamps,
-                &cx.config,
-            )?;
+            let counters = cx.ext.ext_counters(cx.now.unix);
+            let accepted =
+                channel.accept_own(message, cx.node_id, cx.now.unix, &cx.config, counters)?;
             // Feeds get the message even if the history does not admit it.
-            let is_held = accepted.readers.is_observed && channel.history.is_empty();
-            channel.holds += u32::from(is_held);
+            let is_held = accepted.ext.readers.is_observed && channel.history.is_empty();
+            channel.ext.holds += u32::from(is_held);
             Ok((accepted, channel.seq, channel.last_ts, is_held))
         });
         match accepted {
             Some(Ok((accepted, seq, ts, is_held))) => {
                 let position = (ts, cx.node_id, seq);
-                self.distribute(
-                    group,
-                    accepted,
-                    uploader.map_or(Sender::Caller, Sender::Uploader),
-                );
+                let sender = uploader.map_or(super::Sender::Caller, super::Sender::Uploader);
+                self.distribute(group, accepted, Sender::Ext(sender));
                 if is_held {
-                    self.cx.channels.update(group, |channel| channel.holds -= 1);
+                    self.cx
+                        .channels
+                        .update(group, |channel| channel.ext.holds -= 1);
                 }
                 self.peering.links.check_interest(&mut self.cx, group);
                 self.cx.arm_expiry();

@@ -1,11 +1,17 @@
 //! What subscriptions to [notifications](crate::push) mean for sessions and links.
 
-use crate::Arc;
-use crate::api::{ConnId, EntryId, GroupId, Key, Name, Sent};
+use crate::ext::wire::push::Request;
 use crate::node::Node;
-use crate::push::Preview;
 use crate::session::Joiner;
-use crate::wire::push::Request;
+use crate::types::{ConnId, GroupId, Key, Name, Sent};
+
+mod allowances;
+mod audience;
+mod message;
+mod slots;
+mod subscribers;
+
+pub(super) use subscribers::Subscribers;
 
 /// The field `push` of a header, with what identifies its sender.
 pub(crate) struct PushRequest {
@@ -15,15 +21,6 @@ pub(crate) struct PushRequest {
 }
 
 impl Node {
-    /// What a notification shows of a message in the window.
-    #[must_use]
-    #[doc(hidden)]
-    pub fn preview(&self, channel: &str, id: EntryId) -> Option<Arc<Preview>> {
-        let channel = self.cx.channels.by_name(channel)?;
-        let record = channel.history.iter().find(|record| record.id() == id)?;
-        Some(Preview::of(record, &channel.originals()))
-    }
-
     /// Notes what a joiner has read, and takes its request for notifications.
     #[inline]
     pub(crate) fn prepare_push(
@@ -34,7 +31,9 @@ impl Node {
         let person = joiner.person();
         if let Some(seen) = joiner.seen() {
             let reader = (&*joiner.uid, person);
-            self.subscribers.seen(self.cx.now.mono, group, reader, seen); // Y2.2
+            self.ext
+                .subscribers
+                .seen(self.cx.now.mono, group, reader, seen); // Y2.2
         }
         let (request, key) = joiner.take_push(&self.cx)?;
         Some(PushRequest {
@@ -54,7 +53,8 @@ impl Node {
     ) -> Option<Sent> {
         let member = (conn, uid, group);
         let tag =
-            self.subscribers
+            self.ext
+                .subscribers
                 .join(&mut self.cx, member, push.request, (push.key, push.person));
         tag.map(Into::into) // N4.2
     }
@@ -63,10 +63,10 @@ impl Node {
     pub(crate) fn finish_push(&mut self) {
         let cx = &mut self.cx;
         for &conn in self.sessions.ended() {
-            self.subscribers.leave(cx, conn);
+            self.ext.subscribers.leave(cx, conn);
         }
-        self.subscribers.run(cx);
-        for group in core::mem::take(&mut self.subscribers.changed_channels) {
+        self.ext.subscribers.run(cx);
+        for group in core::mem::take(&mut self.ext.subscribers.changed_channels) {
             self.follow_use(group);
         }
     }

@@ -3,13 +3,11 @@
 use alloc::boxed::Box;
 
 use super::deletion::Cause;
-use crate::api::{ConnId, GroupId, Record};
-use crate::channel::{Mark, Noticed, Refill};
+use crate::channel::ext::{Mark, Noticed, Refill};
 use crate::history::protection::Protection;
-use crate::history::{
-    Copies, Deletion, FetchId, Loss, Merge, Output, Position, Purpose, RepairStatus,
-};
+use crate::history::{Copies, Deletion, FetchId, Loss, Merge, Output, Position, Purpose};
 use crate::node::Node;
+use crate::types::{ConnId, GroupId, Record};
 
 /// The sender of an older copy is not expected to send it again. In microseconds.
 const RESEND_AGE_MAX: u64 = 24 * 60 * 60 * 1_000_000;
@@ -20,12 +18,6 @@ pub fn protections(node: &Node) -> impl Iterator<Item = Protection> {
 }
 
 impl Node {
-    /// The state of repair on each link whose two ends support it.
-    #[doc(hidden)]
-    pub fn repairs(&self) -> impl Iterator<Item = RepairStatus> {
-        self.peering.links.repairs()
-    }
-
     /// A replica without keys admits nobody once it copies a server with keys.
     pub(crate) fn close_to_strangers(&mut self) {
         if self.cx.config.key.is_none() && self.sessions.rules().is_none() {
@@ -49,12 +41,16 @@ impl Node {
         }
         // The node may end before it learns what the archive has stored.
         let records = copies.supply.messages.iter().map(|message| &message.record);
-        let lacking = records.filter(|record| !self.holds(&copies.channel, record));
+        let lacking = records.filter(|record| !self.internals().holds(&copies.channel, record));
         if let Some(ts) = lacking.map(|record| record.ts).max() {
-            self.cx.stamps.reserve(copies.supply.messages.len() as u64);
             self.cx
+                .ext
                 .stamps
-                .doubt(&copies.channel, ts, self.cx.clock.counter());
+                .reserve(copies.supply.messages.len() as u64);
+            self.cx
+                .ext
+                .stamps
+                .doubt(&copies.channel, ts, self.cx.ext.clock.counter());
         }
         self.cx.emit_history(Output::Copy(copies));
     }
@@ -72,8 +68,9 @@ impl Node {
             }
             for (_, end) in &merge.holes {
                 self.cx
+                    .ext
                     .stamps
-                    .doubt(channel, end.ts, self.cx.clock.counter());
+                    .doubt(channel, end.ts, self.cx.ext.clock.counter());
             }
             for of_origin in merge
                 .messages
@@ -81,7 +78,8 @@ impl Node {
             {
                 let mut records = of_origin.iter().map(|message| &message.record);
                 let is_lacking = |record: &&Record| {
-                    !self.holds(channel, record) && self.deletion_of(channel, record.id()).is_none()
+                    !self.internals().holds(channel, record)
+                        && self.deletion_of(channel, record.id()).is_none()
                 };
                 if let Some(newest) = records.rfind(is_lacking) {
                     self.note_copy(link, merge, newest);
@@ -94,7 +92,7 @@ impl Node {
             for record in runs.filter_map(|run| Some(&run.last()?.record)) {
                 if let Some(sent) = record
                     .sent
-                    .filter(|_| record.ts + RESEND_AGE_MAX > self.cx.clock.counter())
+                    .filter(|_| record.ts + RESEND_AGE_MAX > self.cx.ext.clock.counter())
                 {
                     self.sessions.remember_sent(&self.cx, channel, sent); // V7.4
                 }
@@ -103,8 +101,8 @@ impl Node {
             // A filled hole starts no comparison, because another peer could only bring it back.
             let ends = merge.holes.iter().map(|(_, end)| end.id);
             let has_copies = merge.messages.len() + merge.payloads.len() > 0;
-            let has_other_peer = self.repairs().nth(1).is_some();
-            let (now, holes) = (self.cx.now.mono, &mut self.cx.archive.recent_holes);
+            let has_other_peer = self.internals().repairs().nth(1).is_some();
+            let (now, holes) = (self.cx.now.mono, &mut self.cx.ext.archive.recent_holes);
             if has_other_peer && (has_copies || holes.admit(now, channel, ends)) {
                 self.peering.links.schedule_repair(&self.cx, Some(channel)); // V9.11: another peer may have more.
             }
@@ -117,7 +115,10 @@ impl Node {
     /// For the window, a message that only the archive has got is a loss (V9.8).
     fn note_copy(&mut self, link: ConnId, merge: &Merge, record: &Record) {
         let (name, copy) = (&merge.channel, Position::of(record));
-        self.cx.stamps.doubt(name, copy.ts, self.cx.clock.counter()); // Z3.6
+        self.cx
+            .ext
+            .stamps
+            .doubt(name, copy.ts, self.cx.ext.clock.counter()); // Z3.6
         // The copies that are still to come belong to the same loss, so that members get one notice.
         let holes = merge
             .holes
@@ -136,10 +137,10 @@ impl Node {
         self.cx.channels.update(group, |channel| {
             if record.origin != own && !channel.has_accepted(own, record) {
                 let mark = Mark::of_entry(record, Noticed::Earlier);
-                channel.archive.early_copies.record(mark);
+                channel.ext.archive.early_copies.record(mark);
             }
-            if channel.archive.refill == Refill::Done {
-                channel.archive.refill = Refill::Due; // V4.4
+            if channel.ext.archive.refill == Refill::Done {
+                channel.ext.archive.refill = Refill::Due; // V4.4
             }
         });
         // A join that is under way may still deliver the message.
@@ -152,7 +153,7 @@ impl Node {
     pub(crate) fn count_copies(&mut self, group: GroupId) {
         let origins = self.cx.channels.origin_limit(group, &self.cx.config);
         self.cx.channels.update(group, |channel| {
-            for copy in core::mem::take(&mut channel.archive.early_copies).own() {
+            for copy in core::mem::take(&mut channel.ext.archive.early_copies).own() {
                 channel
                     .versions
                     .record(copy.origin, copy.seq, copy.ts, origins); // V5.6

@@ -1,11 +1,12 @@
 //! Builds a node from the state of its earlier runs (spec: V2.6).
 
-use crate::api::{Config, Input, Name, Notice, Now, Output, Record, Seed};
-use crate::bridge::Bridges;
-use crate::context::clock::Clock;
+use crate::api::{Config, Input, Notice, Output};
 use crate::context::{Deadline, Work};
+use crate::ext::clock::Clock;
 use crate::history::{self, Restored, StoredState};
 use crate::node::Node;
+use crate::node::ext::bridge::Bridges;
+use crate::types::{Name, Now, Record, Seed};
 
 impl Node {
     /// A node with the state of its earlier runs, and without connections.
@@ -23,12 +24,12 @@ impl Node {
         let mut node = Self::new(config, seed);
         let mut restored = Restored::default();
         // A bridge would dial for a watched channel, and nobody executes the outputs yet.
-        let bridges = core::mem::replace(&mut node.bridges, Bridges::new(seed, &[]));
+        let bridges = core::mem::replace(&mut node.ext.bridges, Bridges::new(seed, &[]));
 
         // This run's positions follow all stored ones.
         let stamped = stored.stamps.as_ref().map_or(0, |stamps| stamps.highest);
-        node.cx.clock = Clock::new(stored.time.notes, stored.time.highest.max(stamped));
-        node.cx.upgrade = stored.time.upgrade;
+        node.cx.ext.clock = Clock::new(stored.time.notes, stored.time.highest.max(stamped));
+        node.cx.ext.upgrade = stored.time.upgrade;
         node.begin_step(now);
 
         // Deletions come first, so that no deleted message evicts another one.
@@ -53,19 +54,23 @@ impl Node {
 
         let cx = &mut node.cx;
         if let Some(stamps) = stored.stamps.filter(|_| cx.config.archive.is_some()) {
-            cx.stamps
-                .restore(&stamps, &mut cx.channels, cx.node_id, cx.clock.counter());
-            cx.clock.raise(cx.stamps.head());
+            cx.ext.stamps.restore(
+                &stamps,
+                &mut cx.channels,
+                cx.node_id,
+                cx.ext.clock.counter(),
+            );
+            cx.ext.clock.raise(cx.ext.stamps.head());
         }
-        cx.clock.started = cx.clock.counter();
-        cx.stamps.has_jumped = false;
+        cx.ext.clock.started = cx.ext.clock.counter();
+        cx.ext.stamps.has_jumped = false;
 
         node.finish_step(now);
         node.take_restore_outputs(&mut restored);
 
-        node.bridges = bridges;
+        node.ext.bridges = bridges;
         if !node.cx.config.bridges.is_empty() {
-            node.bridges.recheck_all();
+            node.ext.bridges.recheck_all();
             let work = Deadline::Work(Work::Unfinished);
             node.cx.out.timers.arm(now.mono, work);
         }

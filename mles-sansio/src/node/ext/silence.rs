@@ -3,18 +3,24 @@
 use alloc::vec::Vec;
 
 use crate::alert::relation::Reference;
-use crate::api::GroupId;
 use crate::control::SERVER_UID;
 use crate::node::Node;
 use crate::silence::{Input, Watch};
+use crate::types::GroupId;
+
+mod text;
+mod watches;
+
+pub(super) use watches::Watches;
 
 impl Node {
     /// A channel has a new or restored message of this time.
     pub(crate) fn note_message(&mut self, group: GroupId, time: (u64, u64)) {
         let channel = self.cx.channels.get(group);
-        let watched = channel.filter(|it| it.observers.iter().any(|it| it.id == GroupId::SILENCE));
+        let watched =
+            channel.filter(|it| it.ext.observers.iter().any(|it| it.id == GroupId::SILENCE));
         if let Some(name) = watched.map(|it| it.name.clone()) {
-            self.silence.note_message(&mut self.cx, &name, time);
+            self.ext.silence.note_message(&mut self.cx, &name, time);
             self.follow_watches();
         }
     }
@@ -23,7 +29,7 @@ impl Node {
         if self.cx.shutting_down {
             return;
         }
-        if let Some((channel, (watch, mut report))) = self.silence.take_due(&mut self.cx) {
+        if let Some((channel, (watch, mut report))) = self.ext.silence.take_due(&mut self.cx) {
             report
                 .alarm
                 .take_if(|id| self.deletion_of(&channel, *id).is_some());
@@ -32,13 +38,13 @@ impl Node {
             let update = Reference::of(SERVER_UID, &frame);
             let id = self.announce(&channel, frame);
             let alert = update.map_or(id, |update| update.target);
-            self.silence.note_report(&mut self.cx, watch, alert);
+            self.ext.silence.note_report(&mut self.cx, watch, alert);
         }
         self.follow_watches();
     }
 
     pub(super) fn follow_watches(&mut self) {
-        while let Some(group) = self.silence.changed_channels.pop() {
+        while let Some(group) = self.ext.silence.changed_channels.pop() {
             self.follow_use(group);
         }
     }
@@ -46,22 +52,22 @@ impl Node {
     /// The watches need the time, which the node learns in its first step.
     #[cold]
     pub(crate) fn start_watches(&mut self) {
-        self.silence.start(&mut self.cx);
+        self.ext.silence.start(&mut self.cx);
         self.follow_watches();
-        self.peering.links.update_prefixes(&mut self.cx);
+        self.peering.links.ext_update_prefixes(&mut self.cx);
     }
 
     pub(super) fn restore_watches(&mut self, watches: Vec<Watch>) {
         for watch in watches {
-            self.silence.restore(&mut self.cx, watch);
+            self.ext.silence.restore(&mut self.cx, watch);
         }
         self.follow_watches();
-        self.peering.links.update_prefixes(&mut self.cx);
+        self.peering.links.ext_update_prefixes(&mut self.cx);
     }
 
     pub(crate) fn handle_silence(&mut self, input: Input) {
-        self.silence.handle(&mut self.cx, input);
+        self.ext.silence.handle(&mut self.cx, input);
         self.follow_watches();
-        self.peering.links.update_prefixes(&mut self.cx);
+        self.peering.links.ext_update_prefixes(&mut self.cx);
     }
 }

@@ -3,8 +3,9 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use core::hash::{Hash, Hasher};
 
-use crate::api::{Instant, NodeId, Record};
-use crate::channel::{History, Mark, Position, VersionVector};
+use super::ext;
+use crate::channel::{History, VersionVector};
+use crate::types::{Instant, NodeId, Position, Record};
 
 /// The state of a channel on a link.
 #[derive(Clone, Debug)]
@@ -25,22 +26,7 @@ pub(crate) struct ChannelSync {
     /// The channel's key in the link's queue.
     pub(crate) queue_position: Option<u64>,
 
-    // Extensions
-    /// Losses that the other end has not been told of. The flag marks those that matter only if it
-    /// has earlier messages of the origin (V5.3).
-    pub(super) losses: BTreeMap<NodeId, (Mark, bool)>,
-    /// The time from which the other end wants archived messages (V5.6).
-    pub(crate) peer_start: Option<u64>,
-    pub(crate) source: Source,
-}
-
-/// Where the next messages for the link come from (V5.7).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Source {
-    Window,
-    Archive,
-    /// The archive has failed, so the noted losses are reported.
-    FailedArchive,
+    pub(crate) ext: ext::ChannelState,
 }
 
 /// Progress of a join.
@@ -79,10 +65,9 @@ impl ChannelSync {
             late: BTreeSet::new(),
             retained: BTreeMap::new(),
             retained_cost: 0,
-            losses: BTreeMap::new(),
-            peer_start: None,
-            source: Source::Window,
+
             queue_position: None,
+            ext: Default::default(),
         }
     }
 
@@ -223,8 +208,7 @@ impl ChannelSync {
             }
         }
         (&self.peer_versions, self.scanned_to).hash(state);
-        (&self.late, &self.retained, &self.losses).hash(state);
-        (self.peer_start, self.source).hash(state);
+        (&self.late, &self.retained, &self.ext).hash(state);
     }
 
     /// Panics if an invariant is violated. `origins` is the limit on those of a channel. Returns

@@ -1,11 +1,12 @@
 //! Messages that arrive on links, and their way to other links (spec: F1, S1).
 
 use super::Links;
-use crate::api::limits::AHEAD_MAX;
-use crate::api::{CloseReason, ConnId, Entry, Frame, GroupId, Record, Violation};
+use crate::api::CloseReason;
 use crate::channel::Dropped;
 use crate::channel::accept::Accepted;
 use crate::context::Context;
+use crate::types::limits::AHEAD_MAX;
+use crate::types::{ConnId, Entry, Frame, GroupId, Record, Violation};
 use crate::wire::link_frame::Label;
 
 impl Links {
@@ -20,12 +21,12 @@ impl Links {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return Ok(None);
         };
-        link.incoming_parts
-            .complete(&mut frame)
+        link.ext_complete_payload(&mut frame)
             .map_err(CloseReason::Violation)?;
         if frame.payload.len() as u64 > cx.config.peering.max_payload {
             return Err(CloseReason::Violation(Violation::LinkPayloadTooBig)); // F1.5
         }
+
         let name = label.channel;
         let entry = Entry {
             origin: label.origin,
@@ -34,37 +35,36 @@ impl Links {
             uid: label.uid,
             frame,
         };
-        let record = Record {
-            entry,
-            sent: label.sent,
-            stamp: 0,
-            other_date: label.date,
-        };
+        let record = label.ext.ext_record(entry);
+
         let is_ahead = label.ts > link.latest_position(cx);
         if !is_ahead {
-            cx.raise_counter(label.ts); // V8.1
+            cx.ext_raise_counter(label.ts);
         }
-        if link.is_receiving_copies() {
-            let result = self.handle_copy(cx, conn, &name, record); // V9.5
+        if link.ext_is_receiving_copies() {
+            let result = self.ext_handle_copy(cx, conn, &name, record);
             return result.map(|()| None).map_err(CloseReason::Violation);
         }
+
+        // F1.6: a time stamp far ahead of the other end's own clock is a violation.
         let elapsed = cx.now.mono.micros_since(link.opened_at);
         let peer_now = link.peer_clock.saturating_add(elapsed);
-        // F1.6: a shared database passes on what any server gave it.
-        let compares_clocks = link.counter.is_none() && !link.node_id.is_backbone();
-        if compares_clocks && label.ts > peer_now.saturating_add(2 * AHEAD_MAX) {
+        if !link.ext_has_foreign_dates() && label.ts > peer_now.saturating_add(2 * AHEAD_MAX) {
             return Err(CloseReason::Violation(Violation::LinkTime)); // F1.6
         }
+
+        // C1.5: messages before the reply to the join are ignored.
         let was_clock_set = link.was_clock_set(cx.now);
         let group = cx.channels.id(&name);
         let sync = group.and_then(|group| Some((group, link.channels.get_mut(&group)?)));
-        // Messages before the reply are ignored (C1.5).
         let Some((group, sync)) = sync.filter(|(_, sync)| sync.accepts_messages()) else {
             cx.out.stats.link_ignored += 1;
             return Ok(None);
         };
         let recovering = sync.is_recovering();
         cx.out.stats.link_messages += 1;
+
+        // A message that is far ahead of this node's clock is dropped.
         if is_ahead {
             // O1.7: this node's clock is the wrong one. The message comes again on the next link.
             if was_clock_set {
@@ -73,25 +73,23 @@ impl Links {
             cx.out.stats.link_ahead += 1;
             return Ok(None); // F1.6
         }
+
+        // The other end has this message, so the link never sends it back.
         if let Some(channel) = cx.channels.get(group) {
             sync.trim_peer_versions(&channel.versions, &channel.history, cx.node_id);
             sync.record_peer_version(label.origin, label.seq); // S1.5
             link.received += 1;
-            if sync.peer_start.is_some() {
-                link.pause
-                    .count(cx, (conn, group), self.backlog, record.cost());
-            }
+            link.ext
+                .ext_count_message(cx, (conn, group), sync, &self.ext, &record);
         }
-        let reports_losses = link.deletions.is_some();
-        let was_lost = self.check_losses(cx, conn, group, &record, reports_losses);
+
+        let extras = self.ext_before_accepting(cx, conn, group, &record);
         let Some(accepted) = accept_from_link(cx, group, record) else {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
-        // V9.11: the hole may be filled now, and the sender's own archive may lack the message.
-        if was_lost {
-            self.compare_again(cx, conn, &name);
-        }
+        self.ext_after_accepting(cx, conn, &name, extras);
+
         cx.out.stats.link_accepted += 1;
         cx.out.stats.link_recovered += u64::from(recovering);
         Ok(Some((group, accepted)))
@@ -126,12 +124,13 @@ impl Links {
                 let Some(sync) = sync.filter(|sync| sync.needs(entry)) else {
                     continue;
                 };
-                let bound = sync.share_of(cx.config.peering.link_bytes);
+                let bound = sync.ext_share_of(cx.config.peering.link_bytes);
                 // S1.6: the bytes retained for a link are limited.
                 if link.retained_bytes > 0 && link.retained_bytes + entry.cost() > bound {
-                    sync.note_dropped(&mut cx.out.stats, channel, entry);
+                    cx.out.stats.link_dropped += u64::from(!sync.ext_is_archived(channel));
+                    sync.ext_note_dropped(channel, entry);
                 } else {
-                    // A refilled window can evict the same entry again.
+                    // The entry may already be retained.
                     link.retained_bytes -= sync.retained_cost();
                     sync.retain(entry.clone());
                     link.retained_bytes += sync.retained_cost();
@@ -141,25 +140,17 @@ impl Links {
     }
 }
 
-/// Adds a message to its channel, unless it is a duplicate or was deleted.
+/// Adds a message to its channel, unless it is a duplicate.
 #[inline]
 fn accept_from_link(cx: &mut Context, group: GroupId, mut record: Record) -> Option<Accepted> {
     let own = cx.node_id;
     let origins = cx.channels.origin_limit(group, &cx.config);
     cx.channels.update(group, |channel| {
-        let is_deleted = cx.deletions.find(&channel.name, record.id()).is_some();
-        // V3.1
-        if is_deleted {
-            channel.skip_deleted(own, &mut record.entry, origins);
+        if cx.ext.ext_is_deleted(&channel.name, &record) {
+            channel.ext_skip_deleted(own, &mut record.entry, origins);
             return None;
         }
-        channel.accept_numbered(
-            (cx.clock.counter(), cx.now.unix),
-            own,
-            record,
-            origins,
-            &mut cx.stamps,
-            &cx.config,
-        )
+        let ext = cx.ext.ext_counters(cx.now.unix);
+        channel.accept_numbered(record, own, origins, &cx.config, ext)
     })?
 }

@@ -6,10 +6,9 @@ use core::time::Duration;
 use super::channel_sync::SyncState;
 use super::recheck::Recheck;
 use super::{Effect, Links};
-use crate::api::limits::BATCH;
-use crate::api::{GroupId, Instant};
-use crate::channel::SurveyState;
 use crate::context::Context;
+use crate::types::limits::BATCH;
+use crate::types::{GroupId, Instant};
 
 /// With more channels joined upstream, unused ones are left at once (C1.2).
 const LINGERING_MAX: usize = 4096;
@@ -17,7 +16,7 @@ const LINGERING_MAX: usize = 4096;
 impl Links {
     /// If the channel has become unused, it stays joined upstream for a while (C1.2).
     pub(crate) fn check_interest(&mut self, cx: &mut Context, group: GroupId) {
-        self.effects.push_back(Effect::UseChanged(group));
+        self.ext_note_use(group);
         let (Some(upstream), Some(channel)) = (self.upstream, cx.channels.get(group)) else {
             return;
         };
@@ -40,16 +39,6 @@ impl Links {
         self.rechecks.add(until, Recheck::Channel(group));
     }
 
-    /// A channel that is joined only because it has history is left when that history is evicted
-    /// (V5.5, Z5.5).
-    pub(crate) fn follow_eviction(&mut self, cx: &Context, group: GroupId) {
-        let channel = cx.channels.get(group);
-        let is_empty = channel.is_some_and(|it| it.history.is_empty() && !it.links.is_empty());
-        if is_empty && (!self.prefixes.is_empty() || cx.local_retention(group).is_some()) {
-            self.rechecks.add(cx.now.mono, Recheck::Channel(group));
-        }
-    }
-
     /// Joins, leaves, retries or completes a channel on the links, whatever is due (C1.2, C1.8,
     /// S3.2).
     pub(super) fn recheck(&mut self, cx: &mut Context, group: GroupId) {
@@ -62,7 +51,7 @@ impl Links {
                     SyncState::Refused { retry } if *retry <= cx.now.mono => {
                         sync.state = SyncState::JoinPending;
                         if let Some(link) = self.by_conn.get_mut(&conn) {
-                            link.note_losses(cx, group);
+                            link.ext_note_losses(cx, group);
                         }
                     }
                     SyncState::Refused { .. }
@@ -83,10 +72,7 @@ impl Links {
             return;
         };
         let mut due_times: Vec<Instant> = channel.wanted_until.into_iter().collect();
-        if let SurveyState::Requested(deadline) = channel.archive.survey {
-            due_times.push(deadline);
-        }
-        due_times.extend(self.matched_until(cx, group, channel));
+        due_times.extend(self.ext_due_times(cx, group, channel));
         for conn in &channel.links {
             match self.channel_mut(*conn, group).map(|sync| &sync.state) {
                 Some(SyncState::Refused { retry }) => due_times.push(*retry),
@@ -108,7 +94,7 @@ impl Links {
                     self.recheck(cx, group);
                     self.schedule_recheck(cx, group);
                 }
-                Some(Recheck::RepairRound) => self.continue_repairs(cx),
+                Some(Recheck::Ext) => self.ext_continue_repairs(cx),
                 None => break,
             }
         }
@@ -118,7 +104,7 @@ impl Links {
     /// S3.1).
     pub(super) fn channel_synced(&mut self, cx: &mut Context, group: GroupId) {
         self.effects.push_back(Effect::Synced(group));
-        self.stop_awaiting(group);
+        self.ext_stop_awaiting(group);
         self.recheck(cx, group);
     }
 }

@@ -5,19 +5,25 @@ use core::hash::{Hash, Hasher};
 
 use super::Links;
 use super::link::Link;
-use crate::api::Instant;
+use crate::types::Instant;
 
 impl Links {
     /// Hashes the state that determines what the node does next, with deadlines relative to `now`.
     pub(crate) fn hash<H: Hasher>(&self, now: Instant, state: &mut H) {
-        (self.upstream, &self.pending, &self.prefixes, self.backlog).hash(state);
+        (
+            self.upstream,
+            &self.pending,
+            &self.ext.prefixes,
+            self.ext.backlog,
+        )
+            .hash(state);
         self.by_conn.len().hash(state);
         for (conn, link) in &self.by_conn {
             conn.hash(state);
             link.hash(now, state);
         }
-        self.has_failed_survey.hash(state);
-        self.former_peers.hash(now, state);
+        self.ext.has_failed_survey.hash(state);
+        self.ext.former_peers.hash(now, state);
         self.stale_channels.len().hash(state);
         for (conn, channels) in &self.stale_channels {
             conn.hash(state);
@@ -52,11 +58,12 @@ impl Link {
         (ago(self.opened_at).min(LINK_AGE_MAX), ago(self.last_heard)).hash(state);
         (left(self.keep_alive_at), self.turn_deadline.map(left)).hash(state);
         let suspected = self.suspected_at.map(|at| (ago(at), self.last_heard > at));
-        (suspected, &self.awaited_payload, self.deletions).hash(state);
-        (&self.names, self.pause).hash(state);
-        (&self.outgoing_parts, &self.incoming_parts).hash(state);
-        self.catch_ups.hash(now, state);
-        self.repair
+        (suspected, &self.awaited_payload, self.ext.deletions).hash(state);
+        (&self.ext.names, self.ext.pause).hash(state);
+        (&self.ext.outgoing_parts, &self.ext.incoming_parts).hash(state);
+        self.ext.catch_ups.hash(now, state);
+        self.ext
+            .repair
             .iter()
             .for_each(|repair| repair.hash(now, state));
         for (group, sync) in &self.channels {

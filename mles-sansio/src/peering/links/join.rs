@@ -1,17 +1,21 @@
 //! Joining and leaving channels on links (spec: C1, S1).
 
 use super::channel_sync::{ChannelSync, SyncState};
-use super::ext::incoming::note_upstream_numbers;
 use super::link::{Control, JoinScan};
 use super::recheck::Recheck;
-use super::{Effect, Links};
-use crate::api::limits::BATCH;
-use crate::api::{ConnId, GroupId, Name, NodeId, Violation};
+use super::{Links, ext};
 use crate::channel::Channel;
 use crate::context::{Context, Deadline, Work};
+use crate::types::limits::BATCH;
+use crate::types::{ConnId, GroupId, Name, NodeId, Violation};
 
-/// The channel, `have` and `start` of a join or of its reply.
-type Join<'a> = (&'a Name, &'a [(NodeId, u64)], Option<u64>);
+/// A join of a channel, or its reply.
+pub(crate) struct Join<'a> {
+    pub(crate) channel: &'a Name,
+    /// The highest sequence number that the sender has of each origin.
+    pub(crate) have: &'a [(NodeId, u64)],
+    pub(crate) ext: ext::Start,
+}
 
 impl Links {
     /// Whether the channel is used here or below, or was lately (C1.1, C1.2).
@@ -22,8 +26,7 @@ impl Links {
                     .wanted_until
                     .is_some_and(|until| until > cx.now.mono)
                 || self.is_wanted_below(group, channel)
-                || self.matched_until(cx, group, channel).is_some()
-                || !channel.history.is_empty() && cx.local_retention(group).is_some() // V5.5
+                || self.ext_is_wanted(cx, group, channel)
         })
     }
 
@@ -37,7 +40,7 @@ impl Links {
 
     /// Joins a channel on the upstream link, unless it is joined there (C1.1).
     pub(crate) fn join_upstream(&mut self, cx: &mut Context, group: GroupId) {
-        self.effects.push_back(Effect::UseChanged(group));
+        self.ext_note_use(group);
         let Some((conn, link)) = self.upstream_mut() else {
             return;
         };
@@ -50,7 +53,7 @@ impl Links {
             None => {
                 link.channels
                     .insert(group, ChannelSync::new(SyncState::JoinPending)); // C1.1
-                link.note_losses(cx, group);
+                link.ext_note_losses(cx, group);
                 link.queue_channel(group);
                 self.pending.insert(conn);
                 add_link(cx, conn, group);
@@ -83,29 +86,38 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        (name, have, start): Join<'_>,
+        join: Join<'_>,
     ) -> Result<(), Violation> {
-        let known = cx.channels.id(name);
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return Ok(());
         };
-        let joined = known.is_some_and(|group| link.channels.contains_key(&group));
-        let full = link.channels.len() >= cx.config.peering.channels
+
+        // C1.8: refuse a further channel if the link or the budget is full.
+        let known = cx.channels.id(join.channel);
+        let was_joined = known.is_some_and(|group| link.channels.contains_key(&group));
+        let is_full = link.channels.len() >= cx.config.peering.channels
             || known.is_none() && cx.channels.is_full(&cx.config);
-        if !joined && full {
-            // C1.8
+        if !was_joined && is_full {
             if link.is_control_queue_full() {
                 return Err(Violation::LinkFlood);
             }
-            link.queue_control(Control::Refuse(name.clone()));
+            link.queue_control(Control::Refuse(join.channel.clone()));
             self.pending.insert(conn);
             return Ok(());
         }
-        let group = cx.channels.get_or_create(name);
+
+        // This end now owes a reply, and `done` by a deadline.
+        let group = cx.channels.get_or_create(join.channel);
         let deadline = cx.now.mono + cx.config.peering.history_wait;
-        let (owed, done, due) = (0, false, deadline);
-        let first = || ChannelSync::new(SyncState::Serving { owed, done, due });
-        let sync = link.channels.entry(group).or_insert_with(first);
+        let state = SyncState::Serving {
+            owed: 0,
+            done: false,
+            due: deadline,
+        };
+        let sync = link
+            .channels
+            .entry(group)
+            .or_insert_with(|| ChannelSync::new(state));
         if let SyncState::Serving { owed, done, due } = &mut sync.state {
             *owed = owed.saturating_add(1);
             // Repeated joins do not extend the deadline.
@@ -114,16 +126,19 @@ impl Links {
             }
             self.rechecks.add(*due, Recheck::Channel(group)); // S3.2
         }
+
+        // The link's next batch has the reply, and the messages that the lower end lacks.
         add_link(cx, conn, group);
-        sync.peer_start = start;
-        set_peer_versions(cx, group, sync, have);
-        if !joined {
-            link.note_losses(cx, group);
+        set_peer_versions(cx, group, sync, &join);
+        if !was_joined {
+            link.ext_note_losses(cx, group);
         }
         link.queue_channel(group);
         self.pending.insert(conn);
-        self.forget_offer(conn, name);
-        self.join_upstream(cx, group);
+        self.ext_forget_offer(conn, join.channel);
+
+        // The channel is now in use below this node, so it joins its own upstream too.
+        self.join_upstream(cx, group); // C1.1
         Ok(())
     }
 
@@ -132,23 +147,27 @@ impl Links {
         &mut self,
         cx: &mut Context,
         conn: ConnId,
-        (name, have, start): Join<'_>,
+        reply: Join<'_>,
     ) -> Result<(), Violation> {
-        let (Some(link), Some(group)) = (self.by_conn.get_mut(&conn), cx.channels.id(name)) else {
+        let (Some(link), Some(group)) =
+            (self.by_conn.get_mut(&conn), cx.channels.id(reply.channel))
+        else {
             return Err(Violation::LinkFrame);
         };
-        let sync = link.channels.get_mut(&group);
+
         // C1.5: a reply needs a request.
+        let sync = link.channels.get_mut(&group);
         let Some(sync) = sync.filter(|sync| sync.state == SyncState::AwaitJoinReply) else {
             return Err(Violation::LinkFrame);
         };
-        let (done, leaving) = (false, false);
-        sync.state = SyncState::Joined { done, leaving };
-        if link.deletions.is_some() {
-            note_upstream_numbers(cx, group, have);
-        }
-        sync.peer_start = start;
-        set_peer_versions(cx, group, sync, have);
+        sync.state = SyncState::Joined {
+            done: false,
+            leaving: false,
+        };
+
+        // The link's next batch has the messages that the upper end lacks.
+        link.ext.ext_note_reply(cx, group, reply.have);
+        set_peer_versions(cx, group, sync, &reply);
         link.queue_channel(group);
         self.pending.insert(conn);
         Ok(())
@@ -188,7 +207,7 @@ impl Links {
         };
         if self.upstream != Some(conn) {
             self.leave_link(cx, conn, group);
-            self.offer_on(cx, conn, name);
+            self.ext_offer_on(cx, conn, name);
         } else if let Some(sync) = self.channel_mut(conn, group) {
             if sync.state != SyncState::AwaitJoinReply {
                 return Err(Violation::LinkFrame);
@@ -196,8 +215,8 @@ impl Links {
             let retry = cx.now.mono + cx.config.peering.backoff_max;
             sync.state = SyncState::Refused { retry }; // C1.8
             cx.out.stats.link_refusals += 1;
-            self.note_refusal(name);
-            self.offer_on(cx, conn, name);
+            self.ext_note_refusal(name);
+            self.ext_offer_on(cx, conn, name);
             self.rechecks.add(retry, Recheck::Channel(group));
             self.channel_synced(cx, group);
         }
@@ -208,7 +227,7 @@ impl Links {
         let link = self.by_conn.get_mut(&conn);
         if link.is_some_and(|link| link.remove_channel(group)) {
             if self.upstream == Some(conn) {
-                self.stop_awaiting(group);
+                self.ext_stop_awaiting(group);
             }
             self.remove_link_from_channel(cx, conn, group);
         }
@@ -231,9 +250,7 @@ impl Links {
         link.ready_channels.clear();
         link.scan = None;
         link.retained_bytes = 0;
-        link.catch_ups.clear();
-        link.names = link.names.take().map(|_| Default::default());
-        self.repeat_repair(cx, conn);
+        self.ext_note_channels_removed(cx, conn);
         if !channels.is_empty() {
             self.stale_channels.push((conn, channels));
             cx.out
@@ -282,14 +299,12 @@ fn add_link(cx: &mut Context, conn: ConnId, group: GroupId) {
 }
 
 /// The other end stated what it has of a channel. It gets everything newer (S1.5).
-fn set_peer_versions(
-    cx: &mut Context,
-    id: GroupId,
-    sync: &mut ChannelSync,
-    have: &[(NodeId, u64)],
-) {
-    let (own, most) = (cx.node_id, cx.config.peering.origins + 1);
-    let keeps_all = sync.needs_unknown_origins(cx, id);
+fn set_peer_versions(cx: &mut Context, id: GroupId, sync: &mut ChannelSync, join: &Join<'_>) {
+    let have = join.have;
+    let own = cx.node_id;
+    let most = cx.config.peering.origins + 1;
+    sync.ext_note_start(join.ext);
+    let keeps_all = sync.ext_needs_unknown_origins(cx, id);
     cx.channels.update(id, |channel| {
         // The history has no entries of an origin that the channel does not know.
         let known = |(origin, _): &&(NodeId, u64)| {

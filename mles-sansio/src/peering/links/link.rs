@@ -1,17 +1,13 @@
 //! State of a link between this node and another (spec: F1, R1, G1).
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
-use super::channel_sync::{self, ChannelSync};
-use super::ext::catch_up::CatchUps;
-use super::ext::history::DeletionSync;
-use super::ext::names::NameSync;
-use super::ext::parts::{IncomingParts, OutgoingParts};
-use super::ext::pause::Pause;
-use super::ext::repair::Repair;
-use crate::api::{GroupId, Instant, Name, NodeId, Now, PeerId, Source};
+use super::channel_sync::ChannelSync;
+use super::ext;
+use crate::context::Context;
+use crate::types::limits::AHEAD_MAX;
+use crate::types::{GroupId, Instant, Name, NodeId, Now, PeerId, Source};
 use crate::wire::link_frame::Label;
 
 #[derive(Clone, Debug)]
@@ -62,28 +58,7 @@ pub(crate) struct Link {
     /// Cost of the entries that channels retain, in bytes.
     pub(crate) retained_bytes: u64,
 
-    // Extensions
-    /// Present if both ends share their counter, and do not compare their clocks (V8.5).
-    pub(crate) counter: Option<super::ext::counter::SharedCounter>,
-    /// Present if the link carries deletions and losses (V5.1).
-    pub(crate) deletions: Option<DeletionSync>,
-    /// Present if the link carries the names of channels (Z5.1).
-    pub(crate) names: Option<NameSync>,
-    /// Present if the archives of both ends repair each other (V9.1).
-    pub(crate) repair: Option<Box<Repair>>,
-    pub(crate) catch_ups: CatchUps,
-    pub(crate) pause: Pause,
-    pub(crate) outgoing_parts: OutgoingParts,
-    pub(crate) incoming_parts: IncomingParts,
-}
-
-/// This node's end of a link.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LinkEnd {
-    /// The other end is the upstream.
-    Lower,
-    /// This node is the other end's upstream.
-    Upper,
+    pub(crate) ext: ext::LinkState,
 }
 
 /// The two passes of the scan for channels to join on a new upstream link (C1.3).
@@ -106,14 +81,14 @@ pub(crate) enum Control {
     ConfirmTurn,
     /// Refuses a join (C1.8).
     Refuse(Name),
-    /// The counter and the clock (V8.5).
-    Counter,
+    /// A frame of an extension.
+    Ext,
 }
 
 impl Control {
     fn cost(&self) -> u64 {
         match self {
-            Self::Path | Self::Turn | Self::ConfirmTurn | Self::Counter => CONTROL_COST,
+            Self::Path | Self::Turn | Self::ConfirmTurn | Self::Ext => CONTROL_COST,
             Self::Refuse(name) => CONTROL_COST + name.len() as u64,
         }
     }
@@ -152,7 +127,13 @@ impl Link {
     pub(crate) fn was_clock_set(&self, now: Now) -> bool {
         let elapsed = now.mono.micros_since(self.opened_at);
         let expected = self.own_clock.saturating_add(elapsed);
-        self.counter.is_none() && expected.abs_diff(now.unix) > CLOCK_SKEW_MAX
+        !self.ext_shares_counter() && expected.abs_diff(now.unix) > CLOCK_SKEW_MAX
+    }
+
+    /// The latest time stamp that may pass this link (F1.6).
+    pub(crate) fn latest_position(&self, cx: &Context) -> u64 {
+        self.ext_latest_position()
+            .unwrap_or(cx.now.unix.saturating_add(AHEAD_MAX))
     }
 
     /// Queues a channel that may have something to send.
@@ -184,9 +165,7 @@ impl Link {
         if let Some(ticket) = sync.queue_position {
             self.ready_channels.remove(&ticket);
         }
-        if sync.source == channel_sync::Source::Archive {
-            self.catch_ups.remove(group);
-        }
+        self.ext_note_removal(group, &sync);
         true
     }
 
@@ -199,7 +178,7 @@ impl Link {
         !self.control_queue.is_empty()
             || !self.ready_channels.is_empty()
             || self.scan.is_some()
-            || self.has_extension_work()
+            || self.ext_has_work()
     }
 }
 

@@ -3,14 +3,13 @@
 
 use alloc::vec::Vec;
 
-use super::Links;
 use super::channel_sync::SyncState;
-use super::ext::counter::counter_frame;
 use super::link::{Control, JoinScan, Link};
 use super::recheck::Recheck;
-use crate::api::{ConnId, Frame, GroupId, Name, NodeId, Record};
-use crate::channel::{Channel, Mark, Noticed};
+use super::{Links, ext};
+use crate::channel::Channel;
 use crate::context::{Context, Deadline};
+use crate::types::{ConnId, Entry, Frame, GroupId, Name, NodeId, Record};
 use crate::wire::link_frame::{Label, LinkFrame};
 
 /// Limits on a batch: frames, and bytes besides the last message.
@@ -38,34 +37,18 @@ impl Links {
         conn: ConnId,
         path: &[NodeId],
     ) -> Vec<Frame> {
-        let uid = cx.node_id;
-        let path_frame = |turn| LinkFrame::Path {
-            uid,
-            path: path.to_vec(),
-            turn,
-        };
         let mut batch = Batch::default();
-        while !batch.is_full()
-            && let Some(link) = self.by_conn.get_mut(&conn)
-            && let Some(control) = link.next_control()
-        {
-            let frame = match control {
-                Control::Path => path_frame(false),
-                Control::Turn | Control::ConfirmTurn => {
-                    link.write_all_parts(cx, &mut batch);
-                    path_frame(true)
-                }
-                Control::Counter => counter_frame(cx, link),
-                Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
-            };
-            batch.put(frame.compose());
-        }
-        self.write_deletions_and_names(cx, conn, &mut batch);
+        self.write_control(cx, conn, path, &mut batch);
+        self.ext_write_deletions_and_names(cx, conn, &mut batch);
+
+        // On a new upstream link, find the next channels to join.
         for _ in 0..BATCH_FRAMES {
             if batch.is_full() || !self.scan_channels(cx, conn) {
                 break;
             }
         }
+
+        // The queued channels take turns.
         let mut channels = 0;
         while !batch.is_full()
             && channels < BATCH_CHANNELS
@@ -73,15 +56,48 @@ impl Links {
             && let Some(group) = link.next_ready_channel()
         {
             channels += 1;
-            // An extension can hold a channel back behind the parts of a large payload (V10.6).
-            if let Some(name) = self.name_unless_held(cx, conn, group) {
+            let name = cx.channels.get(group).map(|channel| channel.name.clone());
+            if let Some(name) = name.filter(|name| !link.ext_holds_back(cx, conn, group, name)) {
                 let start = batch.frames.len();
                 self.write_channel(cx, conn, group, &mut batch);
-                self.hold_large_payload(cx, conn, &name, &mut batch, start);
+                self.ext_hold_large_payload(cx, conn, &name, &mut batch, start);
             }
         }
-        self.write_repair_and_part(cx, conn, &mut batch);
+
+        self.ext_write_repair_and_part(cx, conn, &mut batch);
         batch.frames
+    }
+
+    /// Adds the frames that belong to no channel, such as the path.
+    fn write_control(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+        path: &[NodeId],
+        batch: &mut Batch,
+    ) {
+        let uid = cx.node_id;
+        let path_frame = |turn| LinkFrame::Path {
+            uid,
+            path: path.to_vec(),
+            turn,
+        };
+
+        while !batch.is_full()
+            && let Some(link) = self.by_conn.get_mut(&conn)
+            && let Some(control) = link.next_control()
+        {
+            let frame = match control {
+                Control::Path => path_frame(false),
+                Control::Turn | Control::ConfirmTurn => {
+                    link.ext_write_all_parts(cx, batch);
+                    path_frame(true)
+                }
+                Control::Refuse(channel) => LinkFrame::Leave { uid, channel },
+                Control::Ext => ext::ext_control_frame(cx, link),
+            };
+            batch.put(frame.compose());
+        }
     }
 
     /// Checks the next channel in the scan for channels to join on a new upstream link. Returns
@@ -132,7 +148,8 @@ impl Links {
                 return Messages::MustWait;
             }
         };
-        let Ok(start) = self.prepare_start(cx, (conn, group), is_upper_end) else {
+
+        let Ok(ext) = self.ext_prepare_start(cx, (conn, group), is_upper_end) else {
             return Messages::MustWait; // An extension asks the archive first.
         };
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
@@ -141,15 +158,19 @@ impl Links {
             uid: cx.node_id,
             channel: channel.name.clone(),
             have: have(channel, cx.node_id),
-            start,
+            ext,
         }
         .compose();
+
+        // The lower end sends one join, and waits for the reply.
         let state = &mut link.channels.get_mut(&group).expect(EXISTS).state;
         let SyncState::Serving { owed, .. } = state else {
             *state = SyncState::AwaitJoinReply;
             batch.put(join);
             return Messages::MustWait;
         };
+
+        // The upper end answers each join, and continues with its messages.
         while *owed > 0 {
             if batch.is_full() {
                 link.queue_channel(group);
@@ -166,9 +187,10 @@ impl Links {
         if self.write_joins(cx, (conn, group), batch) == Messages::MustWait {
             return;
         }
-        if self.write_archived(cx, (conn, group), batch) == Messages::MustWait {
+        if self.ext_write_archived(cx, (conn, group), batch) == Messages::MustWait {
             return; // An extension sends older messages from the archive first.
         }
+
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
         let rest = link.write_messages(cx, group, batch);
         // C1.7: pending messages precede a leave.
@@ -180,6 +202,8 @@ impl Links {
             let later = cx.now.mono + cx.config.peering.backoff_max;
             self.rechecks.add(later, Recheck::Channel(group));
         }
+
+        // The other end now has everything that can be sent.
         let uid = cx.node_id;
         match link.channels.get(&group).expect(EXISTS).state {
             SyncState::Serving { done: false, .. } => self.write_done(cx, conn, group, batch),
@@ -238,16 +262,13 @@ impl Link {
         let latest = self.latest_position(cx);
         let sync = self.channels.get_mut(&group).expect(EXISTS);
         let channel = cx.channels.get(group).expect(EXISTS);
-        let reports_losses = self.deletions.is_some();
-        let losses = sync.take_losses();
-        if reports_losses {
-            batch.put_losses(cx, group, losses); // V5.3
-        }
+        self.ext.ext_write_losses(cx, group, sync, batch);
+
         let share = batch.frames.len() + BATCH_FRAMES / 2;
         let before = sync.retained_cost();
         let mut rest = Rest::Nothing;
         while let Some(entry) = sync.next_entry(&channel.history) {
-            if self.outgoing_parts.postpone(group, &entry)
+            if self.ext.ext_postpones(group, &entry)
                 || batch.is_full()
                 || batch.frames.len() >= share
             {
@@ -258,20 +279,21 @@ impl Link {
                 rest = Rest::AheadOfClock; // F1.6: later entries are even further ahead.
                 break;
             }
+
+            // A message above the other end's limit is skipped.
             let fits = entry.frame.payload.len() as u64 <= self.max_payload; // F1.5
             sync.mark_handled(&entry, fits);
             if !fits {
                 cx.out.stats.link_too_big += 1; // F1.5
-                if reports_losses {
-                    let lost = Mark::of_entry(&entry, Noticed::Earlier);
-                    batch.put_losses(cx, group, [lost].into()); // V5.3
-                }
+                self.ext.ext_write_too_big(cx, group, &entry, batch);
                 continue;
             }
+
             batch.put_message(channel.name.clone(), entry);
             cx.out.stats.link_sent += 1;
             self.sent += 1;
         }
+
         self.retained_bytes = self.retained_bytes - before + sync.retained_cost();
         sync.trim_peer_versions(&channel.versions, &channel.history, cx.node_id);
         rest
@@ -281,9 +303,8 @@ impl Link {
 #[derive(Default)]
 pub(crate) struct Batch {
     pub(super) frames: Vec<Frame>,
-    bytes: usize,
-    /// The index of the current channel's largest payload.
-    pub(super) largest_payload: Option<usize>,
+    pub(super) bytes: usize,
+    pub(super) ext: ext::LargestPayload,
 }
 
 impl Batch {
@@ -292,35 +313,30 @@ impl Batch {
         self.frames.push(frame);
     }
 
+    /// Adds the two frames of a message: its label and its payload (F1.3).
     pub(super) fn put_message(&mut self, channel: Name, record: Record) {
-        let Record {
-            entry,
-            sent,
-            other_date,
-            ..
-        } = record;
-        let label = Label {
-            uid: entry.uid,
-            channel,
-            origin: entry.origin,
-            seq: entry.seq,
-            ts: entry.ts,
-            date: other_date,
-            sent,
-        };
-        self.put(label.compose());
-        let is_smaller =
-            |index: usize| self.frames[index].payload.len() < entry.frame.payload.len();
-        if self.largest_payload.is_none_or(is_smaller) {
-            self.largest_payload = Some(self.frames.len());
-        }
-        self.put(entry.frame);
-    }
+        let ext = record.ext_label_fields();
+        let Entry {
+            origin,
+            seq,
+            ts,
+            uid,
+            frame,
+        } = record.entry;
+        self.put(
+            Label {
+                uid,
+                channel,
+                origin,
+                seq,
+                ts,
+                ext,
+            }
+            .compose(),
+        );
 
-    pub(super) fn split_off(&mut self, start: usize) -> Vec<Frame> {
-        let rest = self.frames.split_off(start);
-        self.bytes -= rest.iter().map(|frame| frame.payload.len()).sum::<usize>();
-        rest
+        self.ext_note_payload(&frame);
+        self.put(frame);
     }
 
     pub(super) fn is_full(&self) -> bool {

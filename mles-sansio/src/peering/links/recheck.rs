@@ -3,13 +3,13 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{GroupId, Instant};
+use crate::types::{GroupId, Instant};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Recheck {
     Channel(GroupId),
-    /// A round of repair may be due (V9.3).
-    RepairRound,
+    /// An extension may have work.
+    Ext,
 }
 
 #[derive(Clone, Debug, Default)]

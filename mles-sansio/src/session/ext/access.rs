@@ -5,14 +5,16 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::Wait;
 use super::introspection::KeyWatch;
 use crate::Arc;
 use crate::access::{Denial, Floor, Grant, Refusal, Rights, Rules};
-use crate::api::limits::BATCH;
-use crate::api::{CloseReason, ConnId, Instant, Key, Name};
+use crate::api::CloseReason;
 use crate::context::{Context, Deadline, Work};
 use crate::control::buckets::Terms;
 use crate::session::{Conn, Effect, Joiner, Session, Sessions};
+use crate::types::limits::BATCH;
+use crate::types::{ConnId, Instant, Key, Name};
 use crate::wire::auth::Auth;
 
 /// The rules, and the headers that wait to be checked against them.
@@ -49,54 +51,54 @@ pub(crate) struct AwaitCheck {
 
 impl Sessions {
     pub(crate) fn set_rules(&mut self, cx: &mut Context, rules: Arc<Rules>) -> Vec<Effect> {
-        self.private_channels.forget_other_keys(&rules);
-        self.access.rules = Some(rules);
+        self.ext.private_channels.forget_other_keys(&rules);
+        self.ext.access.rules = Some(rules);
         self.check_all(cx)
     }
 
     pub(crate) fn shared_rules(&self) -> Option<Arc<Rules>> {
-        self.access.rules.clone()
+        self.ext.access.rules.clone()
     }
 
     pub(crate) fn rules(&self) -> Option<&Rules> {
-        self.access.rules.as_deref()
+        self.ext.access.rules.as_deref()
     }
 
     /// Whether the end of a session's rule has come, so that [`check_all`](Self::check_all) is due.
     pub(crate) fn has_expired_grant(&self, unix: u64) -> bool {
-        self.access.earliest_end.is_some_and(|end| end <= unix)
+        self.ext.access.earliest_end.is_some_and(|end| end <= unix)
     }
 
     /// Puts a header into the queue.
     pub(crate) fn await_check(&mut self, joiner: Joiner, auth: Option<Auth>) {
         let conn = joiner.conn;
-        self.access.queue.push_back(conn);
-        let state = Conn::AwaitCheck(Box::new(AwaitCheck { joiner, auth }));
+        self.ext.access.queue.push_back(conn);
+        let state = Conn::Ext(Wait::Check(Box::new(AwaitCheck { joiner, auth })));
         self.conns.insert(conn, state);
     }
 
     /// Checks headers from the queue, until one may join, their share of the time is used up, or
     /// the event has reached its limit on work.
     pub(crate) fn check_next(&mut self, cx: &mut Context) -> Option<Effect> {
-        while let Some(&conn) = self.access.queue.front() {
-            let rules = self.access.rules.clone()?;
-            let ahead = self.access.busy_until.since(cx.now.mono);
+        while let Some(&conn) = self.ext.access.queue.front() {
+            let rules = self.ext.access.rules.clone()?;
+            let ahead = self.ext.access.busy_until.since(cx.now.mono);
             if ahead > BURST {
                 let at = cx.now.mono + (ahead - BURST / 2);
                 cx.out.timers.arm(at, Deadline::Work(Work::HeaderCheck)); // A4.5
                 return None;
             }
-            if self.access.checks >= BATCH || self.has_replayed_enough() {
+            if self.ext.access.checks >= BATCH || self.has_replayed_enough() {
                 cx.out
                     .timers
                     .arm(cx.now.mono, Deadline::Work(Work::HeaderCheck));
                 return None;
             }
-            self.access.checks += 1;
-            self.access.queue.pop_front();
+            self.ext.access.checks += 1;
+            self.ext.access.queue.pop_front();
             // A connection in the queue has this state until it ends.
-            if let Some(Conn::AwaitCheck(waiting)) = self.conns.remove(&conn) {
-                self.access.busy_until = cx.now.mono + (ahead + rules.check_time());
+            if let Some(Conn::Ext(Wait::Check(waiting))) = self.conns.remove(&conn) {
+                self.ext.access.busy_until = cx.now.mono + (ahead + rules.check_time());
                 if let Some(effect) = self.check_header(cx, &rules, *waiting) {
                     return Some(effect);
                 }
@@ -111,7 +113,7 @@ impl Sessions {
             return self.answer_query(cx, rules, it);
         }
         let AwaitCheck { mut joiner, auth } = it;
-        if joiner.is_feed() {
+        if joiner.ext_is_feed() {
             return self.check_feed_header(cx, Some(rules), joiner, auth);
         }
         let (conn, uid, channel) = (joiner.conn, &joiner.uid, &joiner.channel);
@@ -119,25 +121,27 @@ impl Sessions {
             Ok(key) => key,
             Err(violation) => return self.close_for_violation(cx, conn, violation), // A4.1
         };
-        let limit = limit_of(joiner.permit.as_deref());
+        let limit = limit_of(joiner.ext.permit.as_deref());
         match limited(rules.decide(key, uid, channel, cx.now.unix), limit) {
             Ok(grant) if joiner.is_watcher() && !grant.rights.may_read() => {
                 self.deny(cx, conn, Denial::WriteOnly, Some(grant.who)) // Q4.1
             }
             Ok(grant)
                 if self
+                    .ext
                     .private_channels
                     .refuses(cx, (key, &grant.terms), channel) =>
             {
                 self.deny(cx, conn, Denial::TooManyChannels, Some(grant.who)) // Y3.3
             }
             Ok(grant) => {
-                let mut permit = self.access.permit(key.cloned(), grant);
+                let mut permit = self.ext.access.permit(key.cloned(), grant);
                 permit.limit = limit;
-                if let Some(key) = key.filter(|_| joiner.extensions.wants_access) {
-                    permit.watch = Some(Box::new(self.access.watch_key(rules, key, cx.now.unix)));
+                if let Some(key) = key.filter(|_| joiner.ext.extensions.wants_access) {
+                    permit.watch =
+                        Some(Box::new(self.ext.access.watch_key(rules, key, cx.now.unix)));
                 }
-                joiner.permit = Some(permit);
+                joiner.ext.permit = Some(permit);
                 self.claim_uid(cx, joiner)
             }
             Err(Refusal { denial, who, .. }) => self.deny(cx, conn, denial, who),
@@ -147,17 +151,17 @@ impl Sessions {
     /// Applies the rules to every session again (A6.1). The caller applies the effects afterwards, so
     /// that nobody who has lost a right gets the announcement of a newcomer.
     pub(crate) fn check_all(&mut self, cx: &mut Context) -> Vec<Effect> {
-        let Some(rules) = self.access.rules.clone() else {
+        let Some(rules) = self.ext.access.rules.clone() else {
             return Vec::new();
         };
-        self.access.earliest_end = None;
+        self.ext.access.earliest_end = None;
         // Newcomers come first: they would join when their incumbents are closed.
         let (mut conns, mut members) = (Vec::new(), Vec::new());
         for (&conn, state) in &self.conns {
             match state {
                 Conn::AwaitIncumbent(waiting) => conns.push((conn, waiting.incumbents[0])),
                 Conn::Joined(_) => members.push((conn, conn)),
-                Conn::AwaitHeader { .. } | Conn::AwaitHost(_) | Conn::AwaitCheck(_) => {}
+                Conn::AwaitHeader { .. } | Conn::Ext(_) => {}
             }
         }
         let check = |(conn, member)| self.check_again(cx, &rules, conn, member);
@@ -176,14 +180,14 @@ impl Sessions {
         member: ConnId,
     ) -> Option<Effect> {
         let session = self.session(member)?;
-        if session.feed.is_some() {
+        if session.ext.feed.is_some() {
             return self.check_feed_again(cx, rules, conn);
         }
         let (uid, channel) = (session.uid.clone(), &cx.channels.get(session.group)?.name);
         let permit = match self.conns.get_mut(&conn)? {
-            Conn::Joined(session) => &mut session.permit,
-            Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,
-            Conn::AwaitHeader { .. } | Conn::AwaitHost(_) | Conn::AwaitCheck(_) => return None,
+            Conn::Joined(session) => &mut session.ext.permit,
+            Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.ext.permit,
+            Conn::AwaitHeader { .. } | Conn::Ext(_) => return None,
         };
         let is_member = conn == member;
         // Without a permit, it came before the first rules. A member may have sent messages since.
@@ -213,7 +217,7 @@ impl Sessions {
             }
             Ok(grant) => {
                 let watch = permit.take().and_then(|permit| permit.watch);
-                let renewed = permit.insert(self.access.permit(key, grant)); // A6.2
+                let renewed = permit.insert(self.ext.access.permit(key, grant)); // A6.2
                 renewed.has_sent = has_sent;
                 renewed.limit = limit;
                 renewed.watch = watch;
@@ -304,14 +308,18 @@ impl Permit {
         &self.grant.terms
     }
 
-    /// Notes a message of the session. Returns the rule's `who`, or why it may not write (A5.1).
-    pub(super) fn use_write(&mut self) -> Result<Name, (Denial, Name)> {
+    /// Notes a message of the session. Returns the name of its rule.
+    pub(super) fn use_write(&mut self) -> Name {
         self.has_sent = true;
-        let who = self.grant.who.clone();
-        match self.grant.rights.may_write() {
-            true => Ok(who),
-            false if self.limit.may_write() => Err((Denial::ReadOnly, who)),
-            false => Err((Denial::AdmittedToRead, who)),
+        self.grant.who.clone()
+    }
+
+    /// Why a session without `write` lacks that permission (A5.1).
+    pub(super) fn denial_of_writing(&self) -> Denial {
+        if self.limit.may_write() {
+            Denial::ReadOnly
+        } else {
+            Denial::AdmittedToRead
         }
     }
 }
@@ -320,11 +328,13 @@ impl Joiner {
     /// Whether its replay may contain a message.
     pub(crate) fn wants_history(&self) -> bool {
         let may_read = self
+            .ext
             .permit
             .as_ref()
             .is_none_or(|it| it.grant.rights.may_read());
         may_read
             && self
+                .ext
                 .extensions
                 .replay
                 .as_ref()
@@ -332,17 +342,13 @@ impl Joiner {
     }
 
     pub(crate) fn who(&self) -> Option<Name> {
-        Some(self.permit.as_ref()?.grant.who.clone())
+        Some(self.ext.permit.as_ref()?.grant.who.clone())
     }
 
     /// Its key, and what the rules say about its limits.
     pub(super) fn terms(&self) -> Option<(Option<&Key>, &Terms)> {
-        let permit = self.permit.as_ref()?;
+        let permit = self.ext.permit.as_ref()?;
         Some((permit.key.as_ref(), permit.terms()))
-    }
-
-    pub(crate) fn floor(&self) -> Floor {
-        floor_of(self.permit.as_deref())
     }
 }
 
@@ -352,13 +358,13 @@ fn floor_of(permit: Option<&Permit>) -> Floor {
 
 impl Session {
     pub(super) fn rights(&self) -> Rights {
-        let permit = self.permit.as_ref();
+        let permit = self.ext.permit.as_ref();
         permit.map_or(Rights::ReadWrite, |it| it.grant.rights)
     }
 
     /// It may not read older messages (V4.5).
     pub(crate) fn floor(&self) -> Floor {
-        floor_of(self.permit.as_deref())
+        floor_of(self.ext.permit.as_deref())
     }
 
     pub(crate) fn hidden_before(&self) -> u64 {
@@ -366,7 +372,10 @@ impl Session {
     }
 
     pub(super) fn may_moderate(&self) -> bool {
-        self.permit.as_ref().is_some_and(|it| it.grant.may_moderate)
+        self.ext
+            .permit
+            .as_ref()
+            .is_some_and(|it| it.grant.may_moderate)
     }
 }
 

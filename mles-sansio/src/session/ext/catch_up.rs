@@ -10,19 +10,21 @@ use core::time::Duration;
 
 use super::feed_catch_up::FeedProgress;
 use super::plan::{Outlook, Plan};
-use crate::api::{ConnId, EntryId, Frame, GroupId, Instant, LagCause, Output};
+use crate::api::{LagCause, Output};
 use crate::context::{Awaited, Context, Deadline};
 use crate::history::{self, Fetch, FetchId, Fetched, Progress, Purpose};
 use crate::session::{DeliveryState, Session, Sessions};
-use budget::{Account, Budget, SMALL_BATCH};
-use queue::Queue;
-use schedule::Turn;
+use crate::types::{ConnId, EntryId, Frame, GroupId, Instant};
 
 mod budget;
 mod frames;
 mod overtaken;
 mod queue;
 mod schedule;
+
+use budget::{Account, Budget, SMALL_BATCH};
+use queue::Queue;
+use schedule::Turn;
 
 /// Time for the archive to make progress.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
@@ -106,7 +108,7 @@ impl Sessions {
         };
         cx.channels.update(group, |it| it.waiting.stop(conn));
         if outlook.overtaken.is_some() {
-            self.catch_ups.resumed_watchers.insert((group, conn));
+            self.ext.catch_ups.resumed_watchers.insert((group, conn));
         }
         let catch_up = Box::new(CatchUp {
             plan,
@@ -128,7 +130,7 @@ impl Sessions {
 
     /// Sends a batch. An answer that comes too late is ignored.
     pub(crate) fn handle_fetched(&mut self, cx: &mut Context, conn: ConnId, mut fetched: Fetched) {
-        self.catch_ups.forget_orphan(cx, conn);
+        self.ext.catch_ups.forget_orphan(cx, conn);
         let Some(session) = self.session(conn) else {
             return;
         };
@@ -157,8 +159,8 @@ impl Sessions {
             self.ask_again(cx, conn);
             return;
         }
-        self.catch_ups.forget_orphan(cx, conn);
-        let queued = core::mem::take(&mut self.catch_ups.queue);
+        self.ext.catch_ups.forget_orphan(cx, conn);
+        let queued = core::mem::take(&mut self.ext.catch_ups.queue);
         for conn in [conn].into_iter().chain(queued.into_sessions()) {
             let fetched = Fetched::failed(FetchId(Purpose::CatchUp(conn)));
             self.send_batch(cx, conn, fetched, &[]); // V4.3
@@ -173,7 +175,7 @@ impl Sessions {
         mut fetched: Fetched,
         known_losses: &[EntryId],
     ) -> Option<()> {
-        let mut catch_up = self.end_catch_up(cx, conn)?;
+        let mut catch_up = self.ext_end_catch_up(cx, conn)?;
         let crate::session::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
             return None;
         };
@@ -182,7 +184,7 @@ impl Sessions {
             Stage::Fetching { bytes, .. } => bytes,
             Stage::Queued | Stage::Postponed { .. } | Stage::Sending { .. } => SMALL_BATCH,
         };
-        let (budget, account) = (&self.catch_ups.budget, Account::of(session));
+        let (budget, account) = (&self.ext.catch_ups.budget, Account::of(session));
         let fits = |bytes| bytes <= reserved || budget.admits(account, bytes);
         let passes_loss = cx
             .channels
@@ -192,7 +194,7 @@ impl Sessions {
         if !fits(cost) {
             return self.wait_for_room(conn, catch_up, cost);
         }
-        if let (Some(progress), Some(feed)) = (&mut catch_up.feed, &session.feed) {
+        if let (Some(progress), Some(feed)) = (&mut catch_up.feed, &session.ext.feed) {
             if fetched.progress == Progress::Behind
                 && catch_up.progress_at + FETCH_TIMEOUT <= cx.now.mono
             {
@@ -221,7 +223,7 @@ impl Sessions {
         }
         let mut frames = Vec::new();
         if let Some(mut outlook) = catch_up.outlook.take() {
-            let (plan, ended) = (&catch_up.plan, &self.ended_senders);
+            let (plan, ended) = (&catch_up.plan, &self.ext.ended_senders);
             (outlook.start, outlook.wants_from) = (plan.floor, plan.floor);
             let may_lack = fetched.has_hole || outlook.has_void_start;
             outlook.has_gap = may_lack && plan.has_answer(); // V4.3
@@ -264,6 +266,7 @@ impl Sessions {
         if !continues && cost <= cx.config.history_bytes / 16 {
             // If its message is gone, only the next answer can confirm it (E3.2).
             let awaited = session
+                .ext
                 .numbering
                 .as_mut()
                 .and_then(|numbering| numbering.awaits_receipt.take());
@@ -287,10 +290,13 @@ impl Sessions {
             }
             // The numbers that `since` covers replace the limit of a watcher.
             catch_up.plan.watch = None;
-            self.catch_ups
+            self.ext
+                .catch_ups
                 .resumed_watchers
                 .remove(&(session.group, conn));
-            self.replay_window(cx, conn, catch_up.plan, frames);
+            let mut plan = catch_up.plan;
+            plan.prefix = frames;
+            self.replay_window(cx, conn, plan.seq_at_join, plan);
             return Some(());
         }
         self.send_and_continue(cx, conn, catch_up, frames);
@@ -311,7 +317,7 @@ impl Sessions {
         let bytes = size_of_frames(&frames).max(catch_up.turn.map_or(0, |turn| turn.bytes));
         let deadline = cx.now.mono + cx.config.replay_timeout;
         if let Some(account) = self.set_stage(conn, catch_up, Stage::Sending { deadline, bytes }) {
-            self.catch_ups.budget.charge(account, bytes);
+            self.ext.catch_ups.budget.charge(account, bytes);
         }
         cx.out.timers.arm(deadline, Deadline::Replay(conn)); // V4.3
         let frames = frames.into();
@@ -326,7 +332,7 @@ impl Sessions {
     }
 
     /// The socket has taken a batch.
-    pub(crate) fn continue_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
+    pub(crate) fn ext_continue_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
         let Stage::Sending { .. } = self.session(conn)?.catch_up()?.stage else {
             return None;
         };
@@ -334,16 +340,20 @@ impl Sessions {
     }
 
     fn ask_again(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
-        let mut catch_up = self.end_catch_up(cx, conn)?;
+        let mut catch_up = self.ext_end_catch_up(cx, conn)?;
         catch_up.progress_at = cx.now.mono;
         self.enqueue(cx, conn, catch_up)
     }
 
-    pub(crate) fn end_catch_up(&mut self, cx: &mut Context, conn: ConnId) -> Option<Box<CatchUp>> {
+    pub(crate) fn ext_end_catch_up(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+    ) -> Option<Box<CatchUp>> {
         let crate::session::Conn::Joined(session) = self.conns.get_mut(&conn)? else {
             return None;
         };
-        self.catch_ups.release(cx, conn, session)
+        self.ext.catch_ups.release(cx, conn, session)
     }
 }
 
@@ -409,7 +419,7 @@ impl CatchUps {
         session: &mut Session,
     ) -> Option<Box<CatchUp>> {
         session.catch_up()?;
-        let DeliveryState::CatchingUp(catch_up) =
+        let DeliveryState::Ext(catch_up) =
             core::mem::replace(&mut session.delivery, DeliveryState::Live)
         else {
             return None;
@@ -441,7 +451,7 @@ impl CatchUps {
 impl Session {
     /// The next request of a catch-up, and the losses of the window that the client lacks.
     fn next_fetch(&self, cx: &Context, conn: ConnId) -> Option<(Fetch, Vec<EntryId>)> {
-        if let (Some(feed), DeliveryState::CatchingUp(catch_up)) = (&self.feed, &self.delivery) {
+        if let (Some(feed), DeliveryState::Ext(catch_up)) = (&self.ext.feed, &self.delivery) {
             return Some((catch_up.feed.as_ref()?.fetch(cx, conn, feed), Vec::new()));
         }
         let (catch_up, channel) = (self.catch_up()?, cx.channels.get(self.group)?);
@@ -474,14 +484,14 @@ impl Session {
     }
 
     pub(crate) fn catch_up(&self) -> Option<&CatchUp> {
-        let DeliveryState::CatchingUp(catch_up) = &self.delivery else {
+        let DeliveryState::Ext(catch_up) = &self.delivery else {
             return None;
         };
         Some(catch_up)
     }
 
     fn catch_up_mut(&mut self) -> Option<&mut CatchUp> {
-        let DeliveryState::CatchingUp(catch_up) = &mut self.delivery else {
+        let DeliveryState::Ext(catch_up) = &mut self.delivery else {
             return None;
         };
         Some(catch_up)

@@ -3,10 +3,11 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use crate::api::{ConnId, Entry, EntryId, Frame, Name, NodeId, Output, Record};
+use crate::api::Output;
 use crate::context::Context;
+use crate::envelope::{self, DIRECT_RUN_MASK, DIRECT_SERVER};
 use crate::session::Sessions;
-use crate::wire::envelope::{self, DIRECT_RUN_MASK, DIRECT_SERVER};
+use crate::types::{ConnId, Entry, EntryId, Frame, Name, NodeId, Record};
 
 /// The direct messages of a node.
 #[derive(Clone, Debug, Default)]
@@ -27,19 +28,19 @@ impl Sessions {
     ) -> bool {
         let member = self.session(conn);
         let Some(session) =
-            member.filter(|session| session.feed.is_none() && !session.is_lagging())
+            member.filter(|session| session.ext.feed.is_none() && !session.is_lagging())
         else {
             return false;
         };
         let is_live = session.is_live();
-        let frame = match session.numbering {
-            Some(_) => envelope::entry(&self.direct.record(cx, uid, frame)),
+        let frame = match session.ext.numbering {
+            Some(_) => envelope::entry(&self.ext.direct.record(cx, uid, frame)),
             None => frame,
         };
 
-        self.direct.held.entry(conn).or_default().push(frame);
+        self.ext.direct.held.entry(conn).or_default().push(frame);
         if is_live {
-            self.direct.release(cx, conn);
+            self.ext.direct.release(cx, conn);
         }
         true
     }
@@ -64,7 +65,7 @@ impl DirectMessages {
     fn record(&mut self, cx: &Context, uid: Name, frame: Frame) -> Record {
         self.count += 1;
         let server = DIRECT_SERVER | EntryId::new(cx.node_id, 0).server & DIRECT_RUN_MASK;
-        let ts = cx.clock.counter();
+        let ts = cx.ext.clock.counter();
         let entry = Entry {
             origin: NodeId(u128::from(server) << 80),
             seq: self.count,
@@ -77,7 +78,7 @@ impl DirectMessages {
             entry,
             sent: None,
             stamp: 0,
-            other_date: cx.clock.other_date(ts, cx.now.unix),
+            other_date: cx.ext.clock.other_date(ts, cx.now.unix),
         }
     }
 }

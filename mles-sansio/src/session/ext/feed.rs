@@ -7,14 +7,14 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use crate::access::{Denial, Original, Refusal, Rules, Sight};
-use crate::api::{
-    CloseReason, ConnId, Frame, GroupId, Name, Notice, Now, Output, Source, Violation,
-};
+use crate::api::{CloseReason, Notice, Output};
 use crate::context::Context;
+use crate::ext::wire::replay::GAP_NOTICE;
 use crate::feed::{self, List, NamesState, Scope};
+use crate::history::IdRange;
 use crate::history::stamps::Stamps;
-use crate::history::{GAP_NOTICE, IdRange};
 use crate::session::{DeliveryState, Effect, Joiner, Session, Sessions};
+use crate::types::{ConnId, Frame, GroupId, Name, Now, Source, Violation};
 use crate::wire::auth::{self, Auth};
 
 /// Limit on the scopes with a prefix, each of which is compared with every new channel (Z1.5).
@@ -97,12 +97,12 @@ impl Feeds {
 }
 
 impl Joiner {
-    pub(crate) fn is_feed(&self) -> bool {
-        self.extensions.feed.is_some()
+    pub(crate) fn ext_is_feed(&self) -> bool {
+        self.ext.extensions.feed.is_some()
     }
 
     pub(crate) fn scope(&self) -> Scope {
-        let request = self.extensions.feed.as_ref();
+        let request = self.ext.extensions.feed.as_ref();
         request.map(|it| it.scope.clone()).unwrap_or_default()
     }
 }
@@ -114,7 +114,7 @@ impl Sessions {
         joiner: Joiner,
         auth: Option<Auth>,
     ) -> Option<Effect> {
-        if self.access.rules.is_none() {
+        if self.ext.access.rules.is_none() {
             return self.check_feed_header(cx, None, joiner, auth);
         }
         self.await_check(joiner, auth);
@@ -128,7 +128,11 @@ impl Sessions {
         mut joiner: Joiner,
         auth: Option<Auth>,
     ) -> Option<Effect> {
-        let (conn, uid, auth) = (joiner.conn, auth::feed_uid(&joiner.uid), auth.as_ref());
+        let (conn, uid, auth) = (
+            joiner.conn,
+            crate::feed::feed_uid(&joiner.uid),
+            auth.as_ref(),
+        );
         let Ok(list) = List::parse(&joiner.channel) else {
             return self.close_for_violation(cx, conn, Violation::HeaderBadName); // Z1.1
         };
@@ -145,16 +149,16 @@ impl Sessions {
                 .decide_feed(key, &joiner.uid, &list, cx.now.unix)
                 .map(|it| {
                     let (grant, scope) = it;
-                    joiner.permit = Some(self.access.permit(key.cloned(), grant));
+                    joiner.ext.permit = Some(self.ext.access.permit(key.cloned(), grant));
                     scope
                 }),
             None => Scope::without_rules(&list).map_err(|denial| Refusal::new(denial, None)),
         };
         let who = joiner.who();
-        let client = (who.as_ref(), &*joiner.uid, joiner.source);
+        let client = (who.as_ref(), &*joiner.uid, joiner.ext.source);
         let checked =
             scope.and_then(|it| self.check_feed_limits(cx, cx.now, client, &it).map(|()| it));
-        match (checked, &mut joiner.extensions.feed) {
+        match (checked, &mut joiner.ext.extensions.feed) {
             (Err(Refusal { denial, who, .. }), _) => self.deny(cx, conn, denial, who),
             (Ok(scope), Some(request)) => {
                 request.scope = scope;
@@ -172,13 +176,13 @@ impl Sessions {
         (who, uid, source): (Option<&Name>, &str, Source),
         scope: &Scope,
     ) -> Result<(), Refusal> {
-        let blocks = cx.blocks.iter(now.mono);
+        let blocks = cx.ext.blocks.iter(now.mono);
         let applying =
             blocks.filter(|(it, _)| it.matches_feed(who.map(|it| &**it), uid, scope, source));
         let retry_after = applying.map(|(_, remaining)| remaining).max();
         let denial = match retry_after {
             Some(_) => Denial::Blocked, // A9.2
-            None if self.feeds.has_room_for(scope) => return Ok(()),
+            None if self.ext.feeds.has_room_for(scope) => return Ok(()),
             None => Denial::TooManyFeeds,
         };
         Err(Refusal {
@@ -194,7 +198,7 @@ impl Sessions {
         cx: &mut Context,
         scope: &Scope,
     ) -> (GroupId, Vec<GroupId>) {
-        let group = self.feeds.join(cx, scope);
+        let group = self.ext.feeds.join(cx, scope);
         let exact = scope.exact_names().filter_map(|name| cx.channels.id(name));
         (group, exact.collect())
     }
@@ -214,13 +218,13 @@ impl Sessions {
             has_waited: waits,
             scope: joiner.scope(),
             list: joiner.channel.clone(),
-            opened: cx.clock.counter(),
+            opened: cx.ext.clock.counter(),
             awaited,
         };
         let mut session = Session::new(cx, group, &mut joiner);
-        (session.is_watcher, session.feed) = (true, Some(Box::new(feed)));
-        self.feeds.waiting.extend(waits.then_some(conn));
-        self.admit(cx, (conn, session), waits, 0, joiner.extensions);
+        (session.ext.is_watcher, session.ext.feed) = (true, Some(Box::new(feed)));
+        self.ext.feeds.waiting.extend(waits.then_some(conn));
+        self.admit(cx, (conn, session), waits, 0, joiner.ext.extensions);
     }
 
     /// Starts the replays of the feeds whose channels all have their history now.
@@ -230,11 +234,11 @@ impl Sessions {
         names: NamesState,
         is_synced: impl Fn(GroupId) -> bool,
     ) {
-        for conn in core::mem::take(&mut self.feeds.waiting) {
+        for conn in core::mem::take(&mut self.ext.feeds.waiting) {
             let session = self.session_mut(conn);
             let session =
                 session.filter(|it| matches!(it.delivery, DeliveryState::AwaitHistory(_)));
-            let Some(feed) = session.and_then(|it| it.feed.as_mut()) else {
+            let Some(feed) = session.and_then(|it| it.ext.feed.as_mut()) else {
                 continue;
             };
             while feed.awaited.pop_if(|group| is_synced(*group)).is_some() {}
@@ -246,7 +250,7 @@ impl Sessions {
             if is_ready && !self.has_replayed_enough() {
                 self.end_wait(cx, conn); // Z2.5
             } else {
-                self.feeds.waiting.insert(conn);
+                self.ext.feeds.waiting.insert(conn);
             }
         }
     }
@@ -259,7 +263,7 @@ impl Sessions {
         conn: ConnId,
     ) -> Option<Effect> {
         let session = self.session(conn)?;
-        let (feed, permit) = (session.feed.as_ref()?, session.permit.as_ref());
+        let (feed, permit) = (session.ext.feed.as_ref()?, session.ext.permit.as_ref());
         let key = permit.map_or(&cx.config.key, |it| &it.key).clone();
         let (list, who) = (
             List::parse(&feed.list).ok()?,
@@ -269,8 +273,8 @@ impl Sessions {
             // Z1.4
             Ok((_, scope)) if scope != feed.scope => self.close(cx, conn, CloseReason::Restarting),
             Ok((grant, _)) => {
-                let permit = self.access.permit(key, grant);
-                self.session_mut(conn)?.permit = Some(permit);
+                let permit = self.ext.access.permit(key, grant);
+                self.session_mut(conn)?.ext.permit = Some(permit);
                 None
             }
             Err(_) if key.is_some_and(|key| !rules.has_key(&key)) => {
@@ -280,27 +284,27 @@ impl Sessions {
         }
     }
 
-    pub(crate) fn end_feed(
+    pub(crate) fn ext_end_feed(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
         session: Session,
     ) -> Option<Effect> {
-        let (uid, feed) = (session.uid.clone(), session.feed?);
+        let (uid, feed) = (session.uid.clone(), session.ext.feed?);
         let channel = feed.list;
         cx.out.notice(Notice::Left { conn, uid, channel });
-        self.feeds.waiting.remove(&conn);
-        self.feeds.catching_up.remove(&conn);
-        self.feeds.leave(cx, &feed.scope).map(Effect::Released)
+        self.ext.feeds.waiting.remove(&conn);
+        self.ext.feeds.catching_up.remove(&conn);
+        self.ext.feeds.leave(cx, &feed.scope).map(Effect::Ext)
     }
 
     pub(crate) fn feed(&self, conn: ConnId) -> Option<&Feed> {
-        self.session(conn)?.feed.as_deref()
+        self.session(conn)?.ext.feed.as_deref()
     }
 
     #[cfg(debug_assertions)]
     pub(crate) fn feed_count(&self) -> u64 {
-        self.feeds.groups.values().map(|it| it.members).sum()
+        self.ext.feeds.groups.values().map(|it| it.members).sum()
     }
 }
 
@@ -320,7 +324,7 @@ pub(crate) fn send_to_feeds(
     for feeds in channel.feeds(time) {
         let frame = match feeds.from.sight(original) {
             Sight::Visible => frame
-                .get_or_insert_with(|| compose(&cx.stamps, &channel.name))
+                .get_or_insert_with(|| compose(&cx.ext.stamps, &channel.name))
                 .clone(),
             Sight::Hidden => continue,
             Sight::Unknown => Frame::text(GAP_NOTICE), // V11.3

@@ -11,12 +11,11 @@ use super::feed::Feed;
 use super::feed_position::confirmed;
 use super::feed_replay::Source;
 use crate::access::{Original, Sight};
-use crate::api::{ConnId, EntryId, Frame, Name, Record};
 use crate::context::Context;
+use crate::ext::wire::replay::GAP_NOTICE;
 use crate::feed::{self, Cursor, Start};
-use crate::history::{
-    Archived, FeedBatch, FeedFetch, FeedKey, Fetch, Fetched, GAP_NOTICE, Progress, Purpose,
-};
+use crate::history::{Archived, FeedBatch, FeedFetch, FeedKey, Fetch, Fetched, Progress, Purpose};
+use crate::types::{ConnId, EntryId, Frame, Name, Record};
 
 /// How far a feed has got.
 #[derive(Clone, Debug, Hash)]
@@ -41,7 +40,7 @@ pub(crate) struct FeedProgress {
 
 impl FeedProgress {
     pub(crate) fn new(cx: &Context, cursor: Cursor, start: Start, has_gap: bool) -> Self {
-        let archive_start = if cx.stamps.are_stored() {
+        let archive_start = if cx.ext.stamps.are_stored() {
             start.clone()
         } else {
             Start::at_date_of(cursor)
@@ -54,7 +53,7 @@ impl FeedProgress {
             end: None,
             has_gap,
             told_of_loss: None,
-            told_of_change: cx.stamps.head(),
+            told_of_change: cx.ext.stamps.head(),
             numbers: BTreeMap::new(),
         }
     }
@@ -68,9 +67,9 @@ impl FeedProgress {
         fetch.feed = Some(Box::new(FeedFetch {
             scope: feed.scope.clone(),
             retentions: cx.config.retentions().cloned().unwrap_or_default(),
-            clock: cx.clock.clone(),
+            clock: cx.ext.clock.clone(),
             now: cx.now,
-            head: cx.stamps.head(),
+            head: cx.ext.stamps.head(),
             start: self.archive_start.clone(),
             after: self.after.clone(),
             evicted: match self.is_confirmed() {
@@ -83,7 +82,7 @@ impl FeedProgress {
 
     fn evicted(&self, cx: &Context, feed: &Feed) -> BTreeMap<Name, Vec<EntryId>> {
         let held = feed.sources(cx).into_iter().flat_map(|(channel, _)| {
-            let losses = channel.history.losses.iter();
+            let losses = channel.history.ext.losses.iter();
             losses.map(|mark| (&channel.name, mark))
         });
         let mut evicted = BTreeMap::<_, Vec<_>>::new();
@@ -143,7 +142,7 @@ impl FeedProgress {
                 return (frames, true);
             }
             frames.extend(mark.take_if(|_| Some(stamp) > self.end));
-            let is_deleted = cx.deletions.find(&key.channel, record.id()).is_some(); // V3.1
+            let is_deleted = cx.ext.deletions.find(&key.channel, record.id()).is_some(); // V3.1
             // An archive without stamps has made its own selection below the start.
             let is_new = self.remaining.takes(&key.channel, record)
                 || stamp < self.start.from && record.date() >= self.start.earliest_date;
@@ -156,7 +155,7 @@ impl FeedProgress {
                 }
                 let frame = match message.stub.is_some() || sight == Sight::Unknown {
                     true => Frame::text(GAP_NOTICE),
-                    false => feed::entry(&cx.stamps, &key.channel, record),
+                    false => feed::entry(&cx.ext.stamps, &key.channel, record),
                 };
                 bytes += record.cost().max(frame.payload.len() as u64);
                 frames.push(frame);
@@ -193,10 +192,10 @@ impl FeedProgress {
         let held = held(sources).map(|(key, record, ..)| (key, record.ts));
         let newest = held.chain(archive.newest.clone()).max();
         let newest = newest.map(|(key, ts)| {
-            let cursor = cx.stamps.cursor(&key.channel, key.id, ts, key.stamp);
+            let cursor = cx.ext.stamps.cursor(&key.channel, key.id, ts, key.stamp);
             (key.stamp, cursor)
         });
-        let lost = self.told_of_loss.unwrap_or(0).min(cx.stamps.head());
+        let lost = self.told_of_loss.unwrap_or(0).min(cx.ext.stamps.head());
         let passed = feed.end_of_notices(cx, sources).max(lost);
         self.end = Some(newest.map_or(passed, |(stamp, _)| stamp.max(passed)));
         Some(feed::confirmation(confirmed(cx, newest, passed), has_gap))
@@ -218,7 +217,7 @@ impl FeedProgress {
         let mut merged = BTreeMap::new();
         for (key, record, mut is_repeat, mut original) in held(sources) {
             // An archive without stamps will not offer a late message again, and the window may evict it meanwhile.
-            if cx.stamps.are_stored() || horizon.is_none_or(|last| key <= *last) {
+            if cx.ext.stamps.are_stored() || horizon.is_none_or(|last| key <= *last) {
                 // The archive also knows the first copies that have left the window. If the window has
                 // both copies, it decides alone, because another run may have archived them in reverse.
                 if let Some((_, row)) = archived.remove(&id_of(&key)) {

@@ -4,11 +4,11 @@ use alloc::vec::Vec;
 
 use super::feed::Feed;
 use super::feed_replay::Source;
-use crate::api::{EntryId, Record};
 use crate::context::Context;
-use crate::context::clock::EARLIEST;
+use crate::ext::clock::EARLIEST;
 use crate::feed::{Cursor, Start};
 use crate::history::stamps::SKEW_MAX;
+use crate::types::{EntryId, Record};
 
 /// Where a feed resumes, and whether that place is so uncertain that the feed needs a notice. A cursor above the
 /// counter or from another product has no place (V8.4).
@@ -17,7 +17,7 @@ pub(super) fn locate(
     cursor: Cursor,
     sources: &[Source<'_>],
 ) -> (Option<Start>, bool) {
-    let (stamps, from) = (&cx.stamps, cursor.ts());
+    let (stamps, from) = (&cx.ext.stamps, cursor.ts());
     let is_plausible = !cx.is_void(from) && (cursor.run().is_none() || from >= EARLIEST);
     let by_date = (is_plausible || cursor.is_time()).then(|| Start {
         // A later time comes from a clock that was ahead, and only names a position.
@@ -41,8 +41,8 @@ pub(super) fn locate(
     let found = find(cursor, sources);
     if !stamps.are_stored() || cursor.is_time() {
         // Without a store, an earlier run has taken its messages with it. Peers supply them in another order.
-        let is_gone = found.is_none() && from < cx.clock.started && !cx.config.store_history;
-        let is_of_run = from >= cx.clock.started + cx.archive.peer_lead;
+        let is_gone = found.is_none() && from < cx.ext.clock.started && !cx.config.store_history;
+        let is_of_run = from >= cx.ext.clock.started + cx.ext.archive.peer_lead;
         let exact =
             found.filter(|start| is_of_run || start.from == from && cx.config.store_history);
         return (exact.or(by_date), is_gone || !is_plausible);
@@ -84,7 +84,7 @@ fn locate_late(
                 known: Vec::from([Cursor::of(name, id, stamp)]),
                 ..Start::default()
             };
-            (Some(start), cx.stamps.run_at(stamp).is_none())
+            (Some(start), cx.ext.stamps.run_at(stamp).is_none())
         })
     };
 
@@ -98,7 +98,12 @@ fn locate_late(
         }
 
         // A window evicts by date, so the last arrival can be gone. A poller would end at it again and again.
-        let mut losses = channel.history.losses.iter().filter(|mark| mark.ts == date);
+        let mut losses = channel
+            .history
+            .ext
+            .losses
+            .iter()
+            .filter(|mark| mark.ts == date);
         if let Some(place) =
             losses.find_map(|mark| place_after(&channel.name, mark.id(), mark.stamp))
         {
@@ -107,7 +112,7 @@ fn locate_late(
     }
 
     // A run that has failed can have given a date that this run's stamps have reached only later.
-    let doubted = cx.stamps.doubted;
+    let doubted = cx.ext.stamps.doubted;
     if doubted > 0 && (doubted..=doubted + SKEW_MAX).contains(&date) {
         return Some((Some(Start::after_stamp(doubted)), true));
     }
@@ -153,18 +158,18 @@ impl Feed {
         let mut add = |channel: &str, id, ts, stamp| {
             let is_visible = || self.may_read(channel, ts);
             if start.lacks(channel, id, ts, stamp) && is_visible() && counts(channel) {
-                latest = latest.max(Some(stamp.min(cx.stamps.head())));
+                latest = latest.max(Some(stamp.min(cx.ext.stamps.head())));
             }
         };
         for (channel, from) in sources {
-            for mark in channel.history.losses.iter() {
+            for mark in channel.history.ext.losses.iter() {
                 add(&channel.name, Some(mark.id()), mark.ts, mark.stamp);
             }
             for expired in channel.history.messages_before(*from) {
                 add(&channel.name, Some(expired.id()), expired.ts, expired.stamp);
             }
         }
-        for (channel, ts, stamp) in cx.channels.forgotten.latest() {
+        for (channel, ts, stamp) in cx.channels.ext.forgotten.latest() {
             add(channel, None, ts, stamp);
         }
         latest
@@ -172,10 +177,10 @@ impl Feed {
 
     /// The latest stamp at which the feed's channels have changed behind their readers (Z3.6).
     pub(super) fn latest_change(&self, cx: &Context, start: &Start) -> u64 {
-        let changes = cx.stamps.changes.iter().filter(|(channel, change)| {
+        let changes = cx.ext.stamps.changes.iter().filter(|(channel, change)| {
             start.lacks(channel, None, change.ts, change.stamp) && self.may_read(channel, change.ts)
         });
-        changes.fold(cx.stamps.doubted, |latest, (_, change)| {
+        changes.fold(cx.ext.stamps.doubted, |latest, (_, change)| {
             latest.max(change.stamp)
         })
     }
@@ -200,7 +205,7 @@ impl Feed {
 /// The cursor of a confirmation. `newest` is the stamp and the cursor of the feed's last message, and `passed` is a
 /// stamp that the cursor must cover too. The head would reveal the traffic of other channels.
 pub(super) fn confirmed(cx: &Context, newest: Option<(u64, Cursor)>, passed: u64) -> Cursor {
-    let stamps = &cx.stamps;
+    let stamps = &cx.ext.stamps;
     let local = stamps.local_cursor(passed.max(stamps.first()));
     match (newest, local) {
         (Some((stamp, cursor)), Some(_)) if stamp >= passed && stamps.run_at(stamp).is_some() => {
@@ -209,6 +214,6 @@ pub(super) fn confirmed(cx: &Context, newest: Option<(u64, Cursor)>, passed: u64
         (Some((stamp, cursor)), None) if stamp >= stamps.doubted => cursor,
         (_, Some(local)) => local,
         // A cursor that is only a time would select by date.
-        (_, None) => Cursor::of("", EntryId::new(cx.node_id, 0), cx.clock.counter()),
+        (_, None) => Cursor::of("", EntryId::new(cx.node_id, 0), cx.ext.clock.counter()),
     }
 }

@@ -7,12 +7,13 @@ use super::feed_catch_up::FeedProgress;
 use super::feed_position::{confirmed, locate};
 use super::plan::{Outlook, Plan};
 use crate::access::Sight;
-use crate::api::{ConnId, Frame, LagCause, Output, Record};
+use crate::api::{LagCause, Output};
 use crate::channel::Channel;
 use crate::context::{Context, Deadline};
+use crate::ext::wire::extensions::Extensions;
 use crate::feed::{self, Cursor, NamesState, REPLAY_MAX, Start};
 use crate::session::{DeliveryState, Sessions};
-use crate::wire::header::Extensions;
+use crate::types::{ConnId, Frame, Record};
 
 /// A message of a matching channel.
 #[derive(Clone, Copy)]
@@ -64,10 +65,10 @@ impl Feed {
         let mut remaining = start.clone().unwrap_or_default();
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         // Without stored stamps, messages from before this run resume by their date.
-        let started = if cx.stamps.are_stored() {
+        let started = if cx.ext.stamps.are_stored() {
             0
         } else {
-            cx.clock.started
+            cx.ext.clock.started
         };
         let rank = |message: &Candidate<'_>| (message.record.ts.min(started), message.record.stamp);
         for (channel, from) in &sources {
@@ -113,7 +114,7 @@ impl Feed {
             has_gap |= is_unplaced || !cursor.is_time() && changed > start.passed(); // Z3.6
             let has_lost = self.latest_loss(cx, &start, &sources, |_| true).is_some(); // Z3.2
             // The windows know of all messages since the start of this run.
-            let is_earlier = start.is_date || start.from < cx.stamps.first().max(started);
+            let is_earlier = start.is_date || start.from < cx.ext.stamps.first().max(started);
             let needs_archive = is_cut || is_unsure || has_lost || is_earlier || has_gap;
             // Z3.4
             if needs_archive && last >= REPLAY_MAX as u64 && self.may_read_archive(cx) {
@@ -133,6 +134,7 @@ impl Feed {
                  channel, record, ..
              }| {
                 let cursor = cx
+                    .ext
                     .stamps
                     .cursor(channel, record.id(), record.ts, record.stamp);
                 (record.stamp, cursor)
@@ -144,7 +146,7 @@ impl Feed {
         });
         let messages = selected
             .iter()
-            .map(|it| feed::entry(&cx.stamps, it.channel, it.record));
+            .map(|it| feed::entry(&cx.ext.stamps, it.channel, it.record));
         let frames = [feed::confirmation(cursor, has_gap)].into_iter();
         Replay {
             frames: frames.chain(messages).collect(),
@@ -155,11 +157,11 @@ impl Feed {
 
     /// Whether a channel has lost its latest message, which is all that matters to a feed without a cursor.
     fn lacks_latest(&self, cx: &Context, sources: &[Source<'_>]) -> bool {
-        let forgotten = &cx.channels.forgotten;
+        let forgotten = &cx.channels.ext.forgotten;
         let is_empty = |channel: &Channel| channel.history.messages().next().is_none();
         let has_lost = |(channel, from): &Source<'_>| {
             let newest = channel.history.newest_messages().next().map(|it| it.ts);
-            let mut losses = channel.history.losses.own();
+            let mut losses = channel.history.ext.losses.own();
             losses.any(|mark| mark.ts >= *from && Some(mark.ts) > newest)
         };
         let was_forgotten = forgotten.recent.iter().any(|channel| {
@@ -218,7 +220,7 @@ impl Sessions {
                     frames: Frame::text(token).into(),
                 });
             }
-            self.feeds.catching_up.insert(conn);
+            self.ext.feeds.catching_up.insert(conn);
             self.begin_catch_up(cx, conn, plan, Outlook::default(), catch_up);
         } else {
             let token = asked.entries.map(|entries| Frame::text(entries.token));
@@ -250,14 +252,14 @@ impl Sessions {
             cx.out.emit(Output::Replay { conn, frames }); // Z2.1
         }
         cx.out.emit(Output::Join { conn, group }); // Z2.1
-        self.feeds.catching_up.remove(&conn);
+        self.ext.feeds.catching_up.remove(&conn);
         self.limit_feed_replays(cx, conn, bytes);
     }
 
     /// A replay is a copy of its messages. If all copies together are larger than the history may be,
     /// the feeds that have been reading for the longest time count as lagging.
     fn limit_feed_replays(&mut self, cx: &mut Context, new: ConnId, bytes: u64) {
-        let mut replays = core::mem::take(&mut self.feeds.replays);
+        let mut replays = core::mem::take(&mut self.ext.feeds.replays);
         replays.retain(|(conn, _)| {
             let delivery = self.session(*conn).map(|it| &it.delivery);
             matches!(delivery, Some(DeliveryState::Replaying { .. }))
@@ -270,7 +272,7 @@ impl Sessions {
             self.mark_lagging(cx, oldest, LagCause::HistoryBudget);
         }
         replays.push_back((new, bytes));
-        self.feeds.replays = replays;
+        self.ext.feeds.replays = replays;
     }
 }
 

@@ -5,12 +5,14 @@
 use alloc::boxed::Box;
 use alloc::format;
 
+use super::Wait;
 use super::access::Permit;
 use crate::access::{Denial, HOST_PREFIX, Refusal, Rights};
-use crate::api::{ConnId, Instant, Output, Violation};
+use crate::api::Output;
 use crate::context::{Context, Deadline};
 use crate::control;
 use crate::session::{Conn, Effect, Joiner, Sessions};
+use crate::types::{ConnId, Instant};
 use crate::wire::auth::Auth;
 
 /// A header that waits for the runtime's decision.
@@ -26,10 +28,10 @@ impl Sessions {
     pub(crate) fn ask_host(&mut self, cx: &mut Context, mut waiting: AwaitHost) -> Option<Effect> {
         let conn = waiting.joiner.conn;
         // A decision is about one session on one channel. A feed or a subscription would exceed it.
-        if waiting.joiner.is_feed() {
+        if waiting.joiner.ext_is_feed() {
             return self.deny(cx, conn, Denial::NotAdmitted, None);
         }
-        waiting.joiner.extensions.push = None;
+        waiting.joiner.ext.extensions.push = None;
 
         cx.out.timers.arm(waiting.deadline, Deadline::Header(conn));
         cx.out.emit(Output::Control(control::Output::Decide {
@@ -37,7 +39,8 @@ impl Sessions {
             uid: waiting.joiner.uid.clone(),
             channel: waiting.joiner.channel.clone(),
         }));
-        self.conns.insert(conn, Conn::AwaitHost(Box::new(waiting)));
+        self.conns
+            .insert(conn, Conn::Ext(Wait::Host(Box::new(waiting))));
         None
     }
 
@@ -48,7 +51,7 @@ impl Sessions {
         conn: ConnId,
         rights: Rights,
     ) -> Option<Effect> {
-        let Some(Conn::AwaitHost(waiting)) = self.conns.get(&conn) else {
+        let Some(Conn::Ext(Wait::Host(waiting))) = self.conns.get(&conn) else {
             return None;
         };
         if waiting.joiner.is_watcher() && !rights.may_read() {
@@ -57,8 +60,8 @@ impl Sessions {
 
         let (mut joiner, auth) = (waiting.joiner.clone(), waiting.auth.clone());
         self.remove(cx, conn);
-        joiner.permit = Some(Permit::of_host(cx.config.key.clone(), rights));
-        self.check_key(cx, joiner, auth)
+        joiner.ext.permit = Some(Permit::of_host(cx.config.key.clone(), rights));
+        self.check_key_or_rules(cx, joiner, auth)
     }
 
     /// The runtime refuses a client, or ends its session. Without a reason, the client tries again.
@@ -81,11 +84,12 @@ impl Sessions {
     }
 
     /// The time for a header and its admission is over.
-    pub(crate) fn header_timed_out(&mut self, cx: &mut Context, conn: ConnId) -> Option<Effect> {
-        match self.conns.get(&conn) {
-            Some(Conn::AwaitHost(_)) => self.deny(cx, conn, Denial::Undecided, None),
-            Some(_) | None => self.close_for_violation(cx, conn, Violation::HeaderTimeout), // H3.1
-        }
+    pub(crate) fn ext_decision_timed_out(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+    ) -> Option<Effect> {
+        self.deny(cx, conn, Denial::Undecided, None)
     }
 }
 

@@ -6,11 +6,11 @@ use alloc::string::String;
 
 use super::access::{Access, AwaitCheck};
 use crate::access::{Denial, Refusal, Rights, Rules};
-use crate::api::{CloseReason, ConnId, Frame, Key, Output, Source, Violation};
+use crate::api::{CloseReason, Output};
 use crate::context::Context;
+use crate::ext::wire::query::{self, Query};
 use crate::session::{Conn, Effect, Joiner, Session, Sessions};
-use crate::wire::header::Extensions;
-use crate::wire::query::{self, Query};
+use crate::types::{ConnId, Frame, Key, Source, Violation};
 
 /// The state of a session whose header has `access`.
 #[derive(Clone, Copy, Debug, PartialEq, Hash)]
@@ -35,28 +35,29 @@ impl Joiner {
 }
 
 impl Sessions {
-    /// Handles a first frame that lacks a field of a header. A query waits for its check like a header (A4.5).
-    pub(crate) fn handle_query(
+    /// Queues a first frame that is a query instead of a header. Returns whether it is one (A10.2).
+    pub(crate) fn ext_take_query(
         &mut self,
-        cx: &mut Context,
+        cx: &Context,
         conn: ConnId,
         source: Source,
         frame: &Frame,
-    ) -> Option<Effect> {
-        let is_answered = self.access.rules.is_some() && !cx.config.host_admits;
-        let Some(query) = Query::parse(frame).filter(|_| is_answered) else {
-            return self.close_for_violation(cx, conn, Violation::HeaderMissingMember);
+        violation: Violation,
+    ) -> bool {
+        let is_answered = self.ext.access.rules.is_some() && !cx.config.host_admits;
+        let may_be_query = is_answered && violation == Violation::HeaderMissingMember;
+        let Some(query) = may_be_query.then(|| Query::parse(frame)).flatten() else {
+            return false;
         };
+
         let joiner = Joiner {
             conn,
             uid: query::UID.into(),
             channel: query.channel,
-            source,
-            extensions: Extensions::default(),
-            permit: None,
+            ext: super::ext_joiner_state(source, None),
         };
         self.await_check(joiner, Some(query.auth));
-        None
+        true
     }
 
     /// A10.2
@@ -88,15 +89,15 @@ impl Sessions {
         let mut tags = BTreeMap::new();
         for (&conn, state) in &mut self.conns {
             let permit = match state {
-                Conn::Joined(session) => &mut session.permit,
-                Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.permit,
-                Conn::AwaitHeader { .. } | Conn::AwaitHost(_) | Conn::AwaitCheck(_) => continue,
+                Conn::Joined(session) => &mut session.ext.permit,
+                Conn::AwaitIncumbent(waiting) => &mut waiting.joiner.ext.permit,
+                Conn::AwaitHeader { .. } | Conn::Ext(_) => continue,
             };
             let Some(permit) = permit else { continue };
             let (Some(key), Some(watch)) = (&permit.key, &mut permit.watch) else {
                 continue;
             };
-            let current_tag = || self.access.watch_key(rules, key, cx.now.unix).tag;
+            let current_tag = || self.ext.access.watch_key(rules, key, cx.now.unix).tag;
             watch.tag = *tags.entry(key.digest()).or_insert_with(current_tag);
             if let Some(told) = watch.told
                 && let Conn::Joined(session) = state
@@ -133,7 +134,7 @@ impl Session {
     /// Returns the current standing, and notes that the client knows it.
     fn tell_standing(&mut self) -> Option<Standing> {
         let (rights, may_moderate) = (self.rights(), self.may_moderate());
-        let watch = self.permit.as_mut()?.watch.as_mut()?;
+        let watch = self.ext.permit.as_mut()?.watch.as_mut()?;
         watch.told = Some(Standing {
             tag: watch.tag,
             rights,

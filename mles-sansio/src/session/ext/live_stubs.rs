@@ -8,12 +8,13 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::api::{ConnId, EntryId, Frame, GroupId, Instant, Output, Record};
-use crate::channel::ENTRY_COST;
+use crate::api::Output;
 use crate::context::{Context, Deadline, Work};
+use crate::envelope;
+use crate::ext::wire::replay;
 use crate::history::{self, Fetch, Fetched, Loss, Progress, Purpose, Retention};
 use crate::session::{Session, Sessions};
-use crate::wire::{envelope, replay};
+use crate::types::{ConnId, ENTRY_COST, EntryId, Frame, GroupId, Instant, Record};
 
 /// The largest payload that is always sent whole. It takes a second at 0.5 Mbit/s.
 const WHOLE_MAX: usize = 64 << 10;
@@ -81,7 +82,8 @@ impl Line {
 
 impl Session {
     pub(crate) fn gets_live_stubs(&self) -> bool {
-        self.numbering
+        self.ext
+            .numbering
             .as_ref()
             .is_some_and(|numbering| numbering.gets_live_stubs)
     }
@@ -122,10 +124,10 @@ impl Sessions {
 
     /// Sends an item as soon as the earlier ones are sent.
     pub(crate) fn send_in_line(&mut self, cx: &mut Context, group: GroupId, item: Item) {
-        if item.awaited().is_none() && !self.lines.contains_key(&group) {
+        if item.awaited().is_none() && !self.ext.lines.contains_key(&group) {
             return self.send_item(cx, group, item);
         }
-        let line = self.lines.entry(group).or_default();
+        let line = self.ext.lines.entry(group).or_default();
         line.cost += item.cost();
         line.items.push_back(item);
     }
@@ -133,12 +135,12 @@ impl Sessions {
     /// Asks the archive about a new line, and limits the memory of all lines. Call it after each entry's
     /// [`Output::Store`].
     pub(crate) fn review_line(&mut self, cx: &mut Context, group: GroupId) {
-        while let Some(line) = self.lines.get(&group)
+        while let Some(line) = self.ext.lines.get(&group)
             && self.cost_of_lines() - line.items[0].cost() > cx.config.history_bytes
         {
             self.advance_line(cx, group);
         }
-        if let Some(line) = self.lines.get_mut(&group)
+        if let Some(line) = self.ext.lines.get_mut(&group)
             && !core::mem::replace(&mut line.has_asked, true)
             && let Some((record, deadline)) = line.awaited()
         {
@@ -147,7 +149,7 @@ impl Sessions {
     }
 
     fn cost_of_lines(&self) -> u64 {
-        self.lines.values().map(|line| line.cost).sum()
+        self.ext.lines.values().map(|line| line.cost).sum()
     }
 
     /// Takes the archive's answer about the message with the number `seq`. It may confirm later ones too.
@@ -160,7 +162,7 @@ impl Sessions {
     ) {
         let is_current =
             |line: &&mut Line| line.awaited().is_some_and(|(record, _)| record.seq == seq);
-        let Some(line) = self.lines.get_mut(&group).filter(is_current) else {
+        let Some(line) = self.ext.lines.get_mut(&group).filter(is_current) else {
             return;
         };
         let is_stored = |id: EntryId| {
@@ -194,6 +196,7 @@ impl Sessions {
     /// Sends the messages whole that the archive has not confirmed in time.
     pub(crate) fn advance_overdue_lines(&mut self, cx: &mut Context) {
         let deadlines = self
+            .ext
             .lines
             .iter()
             .filter_map(|(group, line)| Some((*group, line.awaited()?.1)));
@@ -207,13 +210,13 @@ impl Sessions {
 
     /// Sends the first item as it is, and then all items up to the next payload in question.
     fn advance_line(&mut self, cx: &mut Context, group: GroupId) {
-        let mut line = self.lines.remove(&group).unwrap_or_default();
+        let mut line = self.ext.lines.remove(&group).unwrap_or_default();
         while let Some(item) = line.items.pop_front() {
             line.cost -= item.cost();
             self.send_item(cx, group, item);
             if let Some((record, deadline)) = line.awaited() {
                 ask_archive(cx, group, record, deadline);
-                self.lines.insert(group, line);
+                self.ext.lines.insert(group, line);
                 return;
             }
         }
@@ -223,7 +226,8 @@ impl Sessions {
         let receiver = |conn| self.session(conn).filter(|session| !session.is_lagging());
         let exists = |record: &Record| {
             let channel = cx.channels.get(group);
-            channel.is_some_and(|channel| cx.deletions.find(&channel.name, record.id()).is_none())
+            channel
+                .is_some_and(|channel| cx.ext.deletions.find(&channel.name, record.id()).is_none())
         };
         let send = |conn, frame: Frame| {
             receiver(conn).map(|_| Output::Send {

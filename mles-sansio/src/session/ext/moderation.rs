@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use crate::access::Denial;
-use crate::api::{ConnId, Instant, Name, Source};
 use crate::context::Context;
 use crate::control::{Filter, SessionInfo};
 use crate::session::{Conn, Effect, Joiner, Sessions};
+use crate::types::{ConnId, Instant, Name, Source};
 
 /// What the operator can learn about a session.
 #[derive(Clone, Debug)]
@@ -20,10 +20,13 @@ pub(crate) struct Usage {
 
 impl Joiner {
     #[inline]
-    pub(crate) fn is_blocked(&self, cx: &Context) -> bool {
-        let who = self.permit.as_ref().map(|it| &**it.who());
+    pub(crate) fn ext_is_blocked(&self, cx: &Context) -> bool {
+        let who = self.ext.permit.as_ref().map(|it| &**it.who());
         let names = (&*self.uid, &*self.channel);
-        let remaining = cx.blocks.remaining(cx.now.mono, who, names, self.source);
+        let remaining = cx
+            .ext
+            .blocks
+            .remaining(cx.now.mono, who, names, self.ext.source);
         remaining.is_some()
     }
 }
@@ -43,18 +46,18 @@ impl Sessions {
             };
             Some(SessionInfo {
                 conn,
-                who: session.permit.as_ref().map(|it| it.who().clone()),
+                who: session.ext.permit.as_ref().map(|it| it.who().clone()),
                 uid: session.uid.clone(),
-                channel: match &session.feed {
+                channel: match &session.ext.feed {
                     Some(feed) => feed.list.clone(),
                     None => cx.channels.get(session.group)?.name.clone(),
                 },
-                source: session.usage.source,
-                age: now.since(session.usage.joined),
-                messages: session.usage.messages,
-                bytes: session.usage.bytes,
-                is_watcher: session.is_watcher,
-                is_slowed: session.is_held() || self.slowdown.is_paused(conn),
+                source: session.ext.usage.source,
+                age: now.since(session.ext.usage.joined),
+                messages: session.ext.usage.messages,
+                bytes: session.ext.usage.bytes,
+                is_watcher: session.ext.is_watcher,
+                is_slowed: session.is_held() || self.ext.slowdown.is_paused(conn),
                 is_lagging: session.is_lagging(),
             })
         })
@@ -87,7 +90,7 @@ impl Sessions {
                 return None;
             };
             let (it, who) = (&waiting.joiner, waiting.joiner.who());
-            let matches = filter.matches(who.as_deref(), &it.uid, &it.channel, it.source);
+            let matches = filter.matches(who.as_deref(), &it.uid, &it.channel, it.ext.source);
             matches.then_some((conn, who))
         })
     }

@@ -7,12 +7,13 @@ use super::feed::send_to_feeds;
 use super::feed_catch_up::FeedProgress;
 use super::live_stubs::Item;
 use crate::access::Sight;
-use crate::api::{ConnId, Frame, Frames, GroupId, Output, Record};
+use crate::api::Output;
 use crate::context::Context;
+use crate::envelope;
+use crate::ext::wire::replay::{self, GAP_NOTICE};
 use crate::history::IdRange;
 use crate::session::{DeliveryState, Session, Sessions};
-use crate::wire::envelope;
-use crate::wire::replay::{self, GAP_NOTICE};
+use crate::types::{ConnId, Frame, Frames, GroupId, Record};
 
 impl Sessions {
     /// Tells the members that a link has lost messages up to this time. The link would have
@@ -54,7 +55,7 @@ impl Sessions {
         channel: &str,
         range: IdRange,
     ) {
-        for &conn in &self.feeds.catching_up {
+        for &conn in &self.ext.feeds.catching_up {
             if let Some(feed) = self.feed(conn)
                 && feed.scope.hidden_before(channel).is_some()
                 && let Some(catch_up) = self.session(conn).and_then(Session::catch_up)
@@ -71,7 +72,7 @@ impl Sessions {
 
     pub(crate) fn report_deletion(&self, cx: &mut Context, group: GroupId, range: IdRange) {
         let channel = cx.channels.get(group).map_or("", |it| &it.name);
-        let state = replay::state(cx.deletions.digest_of(channel));
+        let state = replay::state(cx.ext.deletions.digest_of(channel));
         let notice = replay::deletion_notices(&[range], &state).pop();
         self.send_to_members(cx, group, |_, session| {
             session.notices_from().filter(|_| !session.is_lagging())?;
@@ -94,7 +95,7 @@ impl Sessions {
         let mut in_line = Vec::new();
         self.send_to_members(cx, group, |conn, session| {
             let may_read = session.rights().may_read() && session.floor().admits(record); // V4.5
-            let is_recipient = session.is_live() && !session.is_report && Some(conn) != except;
+            let is_recipient = session.is_live() && !session.ext.is_report && Some(conn) != except;
             let sight = session.floor().sight(original); // V11.3
             if may_read && is_recipient && sight == Sight::Unknown {
                 return session
@@ -106,7 +107,7 @@ impl Sessions {
                 in_line.push(conn);
                 return None;
             }
-            receives.then(|| match session.numbering {
+            receives.then(|| match session.ext.numbering {
                 Some(_) => enveloped.clone().into(),
                 None => bare.clone(),
             })
@@ -134,13 +135,13 @@ impl Sessions {
 impl Session {
     /// If the session gets notices, the time from which losses concern it.
     pub(super) fn notices_from(&self) -> Option<u64> {
-        self.numbering.as_ref()?.notices_from
+        self.ext.numbering.as_ref()?.notices_from
     }
 
     /// The earliest date for which a restored loss or message concerns the session.
     fn gaps_from(&self) -> Option<u64> {
         let from = self.notices_from()?;
-        Some(if self.numbering.as_ref()?.is_resumed_watcher {
+        Some(if self.ext.numbering.as_ref()?.is_resumed_watcher {
             self.hidden_before()
         } else {
             from

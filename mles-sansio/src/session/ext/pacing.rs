@@ -10,12 +10,13 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::api::limits::BATCH;
-use crate::api::{ConnId, Instant, Output};
+use crate::api::Output;
 use crate::context::{Context, Deadline, Work};
 use crate::control::buckets::{Account, Terms};
 use crate::control::{self, Pace};
 use crate::session::{Session, Sessions};
+use crate::types::limits::BATCH;
+use crate::types::{ConnId, Instant};
 
 /// The state of a session that has a rate.
 #[derive(Clone, Debug)]
@@ -29,14 +30,14 @@ pub(crate) type Held = BTreeSet<(Instant, ConnId)>;
 
 impl Session {
     pub(super) fn is_held(&self) -> bool {
-        let pacing = self.pacing.as_ref();
+        let pacing = self.ext.pacing.as_ref();
         pacing.is_some_and(|it| it.held_until.is_some())
     }
 
     /// The field that tells a held client for how long, with its comma (A8.6).
     #[inline]
     pub(super) fn wait_field(&self, now: Instant) -> Option<String> {
-        let until = self.pacing.as_ref()?.held_until?;
+        let until = self.ext.pacing.as_ref()?.held_until?;
         Some(format!(
             r#","wait":{}"#,
             until.micros_since(now).div_ceil(1000)
@@ -46,20 +47,20 @@ impl Session {
     /// Gives the session the rate that applies now.
     #[inline]
     pub(super) fn update_rate(&mut self, cx: &mut Context, conn: ConnId, held: &mut Held) {
-        let (terms, key) = match self.permit.as_deref() {
+        let (terms, key) = match self.ext.permit.as_deref() {
             Some(permit) => (permit.terms(), permit.key.as_ref()),
             None => (&Terms::default(), None),
         };
-        let may_send = !self.is_watcher && self.rights().may_write();
-        let account = cx.buckets.account(terms, key, self.usage.source);
+        let may_send = !self.ext.is_watcher && self.rights().may_write();
+        let account = cx.ext.buckets.account(terms, key, self.ext.usage.source);
         let account = account.filter(|_| may_send);
-        if account.as_ref() == self.pacing.as_ref().map(|it| &it.account) {
+        if account.as_ref() == self.ext.pacing.as_ref().map(|it| &it.account) {
             return;
         }
         if self.end_hold(conn, held) {
             self.record_activity(cx.now.mono);
         }
-        self.pacing = account.map(|account| {
+        self.ext.pacing = account.map(|account| {
             let held_until = None;
             Box::new(Pacing {
                 account,
@@ -68,7 +69,7 @@ impl Session {
         });
         // A8.1: a new session gets no message for free.
         let pace = match (
-            self.pacing.is_some(),
+            self.ext.pacing.is_some(),
             self.hold_if_necessary(cx, conn, held),
         ) {
             (false, _) => Pace::Free,
@@ -86,10 +87,12 @@ impl Session {
         held: &mut Held,
         length: usize,
     ) {
-        let Some(pacing) = &self.pacing else {
+        let Some(pacing) = &self.ext.pacing else {
             return;
         };
-        cx.buckets.charge(cx.now.mono, &pacing.account, 1, length);
+        cx.ext
+            .buckets
+            .charge(cx.now.mono, &pacing.account, 1, length);
         self.end_hold(conn, held);
         if !self.hold_if_necessary(cx, conn, held) {
             set_pace(cx, conn, Pace::OneMessage);
@@ -98,18 +101,18 @@ impl Session {
 
     /// Permits the next frame, after one that was no message.
     pub(super) fn skip_charge(&self, cx: &mut Context, conn: ConnId) {
-        if self.pacing.is_some() && !self.is_held() {
+        if self.ext.pacing.is_some() && !self.is_held() {
             set_pace(cx, conn, Pace::OneMessage);
         }
     }
 
     /// Returns whether the session has to wait.
     fn hold_if_necessary(&mut self, cx: &mut Context, conn: ConnId, held: &mut Held) -> bool {
-        let (now, who) = (cx.now.mono, self.permit.as_ref().map(|it| it.who()));
-        let Some(pacing) = &mut self.pacing else {
+        let (now, who) = (cx.now.mono, self.ext.permit.as_ref().map(|it| it.who()));
+        let Some(pacing) = &mut self.ext.pacing else {
             return false;
         };
-        let Some(until) = cx.buckets.ready_at(now, &pacing.account) else {
+        let Some(until) = cx.ext.buckets.ready_at(now, &pacing.account) else {
             return false;
         };
         pacing.held_until = Some(until);
@@ -117,8 +120,8 @@ impl Session {
             cx.out.timers.arm(until, Deadline::Work(Work::SendRate));
         }
         held.insert((until, conn)); // A8.2
-        let (account, source) = (&pacing.account, self.usage.source);
-        let report = cx.buckets.note_wait((now, until), account, who, source);
+        let (account, source) = (&pacing.account, self.ext.usage.source);
+        let report = cx.ext.buckets.note_wait((now, until), account, who, source);
         cx.out.queue.extend(report.map(Output::Control));
         true
     }
@@ -126,7 +129,7 @@ impl Session {
     /// Returns whether the session was held.
     #[inline]
     pub(super) fn end_hold(&mut self, conn: ConnId, held: &mut Held) -> bool {
-        let until = self.pacing.as_mut().and_then(|it| it.held_until.take());
+        let until = self.ext.pacing.as_mut().and_then(|it| it.held_until.take());
         until.is_some_and(|until| held.remove(&(until, conn)))
     }
 }
@@ -136,7 +139,7 @@ impl Sessions {
     pub(crate) fn update_rates(&mut self, cx: &mut Context) {
         for conn in Vec::from_iter(self.connections()) {
             if let Some(crate::session::Conn::Joined(session)) = self.conns.get_mut(&conn) {
-                session.update_rate(cx, conn, &mut self.held);
+                session.update_rate(cx, conn, &mut self.ext.held);
             }
         }
     }
@@ -144,25 +147,25 @@ impl Sessions {
     /// Permits the next message of the sessions whose wait is over.
     pub(crate) fn end_due_holds(&mut self, cx: &mut Context) {
         for _ in 0..BATCH {
-            let due = self.held.first().filter(|(at, _)| *at <= cx.now.mono);
+            let due = self.ext.held.first().filter(|(at, _)| *at <= cx.now.mono);
             let Some(&(_, conn)) = due else {
                 break;
             };
             let Some(crate::session::Conn::Joined(session)) = self.conns.get_mut(&conn) else {
                 panic!("a held connection is a session");
             };
-            session.end_hold(conn, &mut self.held);
+            session.end_hold(conn, &mut self.ext.held);
             session.record_activity(cx.now.mono); // A8.3
             set_pace(cx, conn, Pace::OneMessage);
         }
-        if let Some(&(at, _)) = self.held.first() {
+        if let Some(&(at, _)) = self.ext.held.first() {
             cx.out.timers.arm(at, Deadline::Work(Work::SendRate));
         }
     }
 
     /// Whether the runtime may have stopped reading a session, for its rate or for the archive.
-    pub(crate) fn is_paused(&self, conn: ConnId) -> bool {
-        self.slowdown.is_paused(conn) || self.session(conn).is_some_and(Session::is_held)
+    pub(crate) fn ext_is_paused(&self, conn: ConnId) -> bool {
+        self.ext.slowdown.is_paused(conn) || self.session(conn).is_some_and(Session::is_held)
     }
 }
 

@@ -8,15 +8,18 @@ use super::device::Device;
 use super::receipts::EndedSenders;
 use super::reports::Reports;
 use crate::access::{Floor, Sight};
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{ConnId, EntryId, Frame, Name, NodeId, Output, Record};
-use crate::channel::{Channel, Comparison, Form};
+use crate::api::Output;
+use crate::channel::Channel;
+use crate::channel::ext::{Comparison, Form};
 use crate::context::Context;
-use crate::history::{Retention, Stub};
-use crate::session::{Overtaken, Session};
-use crate::wire::envelope::{self, Since};
-use crate::wire::header::{Extensions, announces};
-use crate::wire::replay::{self, GAP_NOTICE, Request};
+use crate::envelope::{self, Since};
+use crate::ext::wire::extensions::Extensions;
+use crate::ext::wire::replay::{self, GAP_NOTICE, Request};
+use crate::history::{Overtaken, Retention, Stub};
+use crate::session::Session;
+use crate::types::limits::NUMBER_MAX;
+use crate::types::{ConnId, EntryId, Frame, Name, NodeId, Record};
+use crate::wire::header::announces;
 
 /// A joiner's request, with the limits that the server adds to it.
 #[derive(Clone, Debug, Hash)]
@@ -44,6 +47,8 @@ pub(crate) struct Plan {
     pub(super) keep: Option<Retention>,
     /// The field `owners` of the answer, or nothing (Y2.3).
     pub(super) owners: String,
+    /// The frames that precede the window.
+    pub(super) prefix: Vec<Frame>,
 }
 
 /// What the window says about a [`Plan`].
@@ -88,7 +93,7 @@ impl Plan {
             None => (None, None, false),
         };
         // The header of a watcher over HTTP always has `since` and `watch`.
-        let since = since.filter(|it| !session.is_watcher || it.first().is_some());
+        let since = since.filter(|it| !session.ext.is_watcher || it.first().is_some());
         let most = extensions.watch.filter(|it| *it < NUMBER_MAX - 1);
         let mut request = extensions.replay;
         if let Some(it) = &mut request {
@@ -118,6 +123,7 @@ impl Plan {
             expired_before: cx.expired_before(keep),
             keep,
             owners: String::new(),
+            prefix: Vec::new(),
         };
         (plan, token)
     }
@@ -150,7 +156,7 @@ impl Plan {
         record.origin == node
             && record.seq > self.seq_at_join
             && session.has_uid(&record.uid)
-            && session.device.as_deref().is_none_or(is_of)
+            && session.ext.device.as_deref().is_none_or(is_of)
     }
 
     /// Whether an entry of the joiner's uid is not a message of the person's other devices (Y1.6).
@@ -163,7 +169,7 @@ impl Plan {
     /// Whether the replay is the window as it is, without the joiner's own entries.
     pub(crate) fn is_plain(&self, session: &Session) -> bool {
         let has_limits = self.watch.is_some() || self.floor > 0 || self.expired_before > 0;
-        !has_limits && session.numbering.is_none() && session.rights().may_read()
+        !has_limits && session.ext.numbering.is_none() && session.rights().may_read()
     }
 
     /// How an entry appears in the replay.
@@ -172,7 +178,7 @@ impl Plan {
         if self.since.as_ref().is_some_and(|it| it.covers(record.id())) {
             return Form::Omitted;
         }
-        let numbering = session.numbering.as_deref();
+        let numbering = session.ext.numbering.as_deref();
         if let Some(number) = numbering.and_then(|it| it.number_of(record, node)) {
             return Form::Receipt(number); // E3.4
         }
@@ -230,8 +236,8 @@ impl Plan {
         let joined = own.find(is_earlier_join);
         Comparison {
             channel,
-            deletions: &cx.deletions,
-            stamps: &cx.stamps,
+            deletions: &cx.ext.deletions,
+            stamps: &cx.ext.stamps,
             own: cx.node_id,
             since: self.since.as_ref(),
             floor: self.floor,
@@ -240,11 +246,12 @@ impl Plan {
             expired_before: self.expired_before,
             remembers_losses: cx.config.store_history
                 && cx
+                    .ext
                     .archive
                     .links_report_losses
                     .unwrap_or(!cx.config.peering.takes_peers())
-                && cx.channels.forgotten.is_inherited
-                && cx.channels.forgotten.earlier.is_none(),
+                && cx.channels.ext.forgotten.is_inherited
+                && cx.channels.ext.forgotten.earlier.is_none(),
             has_joined_before: joined.is_some(),
             has_joined_here: joined.is_some_and(|it| it.origin == cx.node_id),
         }
@@ -264,7 +271,7 @@ impl Plan {
 
         let left_at = match has_id {
             true => self.compare(cx, channel, session).left_at(),
-            false => cx.clock.counter(),
+            false => cx.ext.clock.counter(),
         };
         // Peers can deliver their messages late.
         self.floor = session.hidden_before().max(left_at.saturating_sub(DAY));
@@ -283,7 +290,7 @@ impl Plan {
         let mut window = self.compare(cx, channel, session);
         let times = window.message_times();
         let after_all = match channel.last_ts {
-            0 => cx.clock.counter(),
+            0 => cx.ext.clock.counter(),
             last => last + 1,
         };
         let nth_newest = self.last().and_then(|last| {
@@ -304,9 +311,9 @@ impl Plan {
             true => window.floor,
             // As early as possible, so that late messages of other servers still count.
             false => {
-                let losses = channel.history.losses.iter().map(|it| it.ts + 1);
+                let losses = channel.history.ext.losses.iter().map(|it| it.ts + 1);
                 let complete_from = losses
-                    .chain(has_archive.then_some(channel.archive.known_from))
+                    .chain(has_archive.then_some(channel.ext.archive.known_from))
                     .max();
                 let oldest = times.first().copied().unwrap_or(after_all);
                 let start = floor.max(oldest.min(complete_from.unwrap_or(0)));
@@ -321,7 +328,7 @@ impl Plan {
         let resumed = self
             .since
             .as_ref()
-            .filter(|_| session.is_watcher && cx.stamps.are_stored());
+            .filter(|_| session.ext.is_watcher && cx.ext.stamps.are_stored());
         let overtaken = resumed
             .map(|since| Overtaken::of(cx, channel, since, self.floor, session.hidden_before()));
         let is_overtaken = overtaken.is_some_and(|it| it.latest > it.passed); // V6.6
@@ -355,14 +362,14 @@ impl Plan {
         ended: &EndedSenders,
         outlook: &Outlook,
     ) -> Vec<Frame> {
-        if session.numbering.is_none() {
+        if session.ext.numbering.is_none() {
             return Vec::new();
         }
         let (rights, may_moderate) = (session.rights(), session.may_moderate());
         let access = self.has_answer.then(|| session.access_field());
         let wait = session.wait_field(cx.now.mono);
         let (Some(numbering), Some(channel)) =
-            (&mut session.numbering, cx.channels.get(session.group))
+            (&mut session.ext.numbering, cx.channels.get(session.group))
         else {
             return Vec::new();
         };
@@ -383,11 +390,12 @@ impl Plan {
         let Some(known_state) = known_state else {
             return Vec::new();
         };
-        let state = replay::state(cx.deletions.digest_of(&self.channel));
+        let state = replay::state(cx.ext.deletions.digest_of(&self.channel));
         let mut notices = Vec::new();
         // V3.3
         if state != known_state {
             let missed = cx
+                .ext
                 .deletions
                 .of(&self.channel)
                 .filter(|_| self.since.is_some());

@@ -4,9 +4,9 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::access::Rules;
-use crate::api::{GroupId, Key, Name};
 use crate::context::Context;
 use crate::control::buckets::Terms;
+use crate::types::{GroupId, Key, Name};
 
 /// The channels by the digest of the key. Some of them may no longer exist.
 #[derive(Clone, Debug, Default, Hash)]

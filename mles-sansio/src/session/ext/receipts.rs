@@ -7,12 +7,13 @@ use core::num::NonZeroU64;
 
 use super::live_stubs::Item;
 use super::reports::Reports;
-use crate::api::{ConnId, EntryId, Frame, GroupId, NodeId, Output, Record, Seed, Sent};
+use crate::api::Output;
 use crate::channel::Channel;
 use crate::context::Context;
+use crate::envelope::{self, Request, Since};
+use crate::ext::wire::replay;
 use crate::session::{DeliveryState, Sessions};
-use crate::wire::envelope::{self, Request, Since};
-use crate::wire::replay;
+use crate::types::{ConnId, EntryId, Frame, GroupId, NodeId, Record, Seed, Sent};
 
 /// Counts the messages of a session with a token.
 #[derive(Clone, Debug, Hash)]
@@ -124,7 +125,7 @@ impl Sessions {
         from: Option<ConnId>,
         record: &Record,
     ) -> Option<ConnId> {
-        let numbering = |conn| self.session(conn)?.numbering.as_ref();
+        let numbering = |conn| self.session(conn)?.ext.numbering.as_ref();
         if let Some(conn) = from {
             return numbering(conn).map(|_| conn);
         }
@@ -139,7 +140,7 @@ impl Sessions {
             return;
         };
         let wait = session.wait_field(cx.now.mono);
-        let Some(numbering) = &mut session.numbering else {
+        let Some(numbering) = &mut session.ext.numbering else {
             return;
         };
         let needs_request = numbering.reports.is_some_and(Reports::is_idle);
@@ -162,7 +163,7 @@ impl Sessions {
                 };
                 self.send_in_order(cx, line, conn, receipt);
             }
-            DeliveryState::AwaitHistory(_) | DeliveryState::CatchingUp(_) => {
+            DeliveryState::AwaitHistory(_) | DeliveryState::Ext(_) => {
                 numbering.awaits_receipt = numbering.sender.map(|_| record.id());
                 if numbering.sender.is_none() {
                     numbering.during_wait.push(record.seq);
@@ -171,7 +172,7 @@ impl Sessions {
             DeliveryState::Lagging => {}
         }
         if needs_request {
-            self.unreported.push(conn);
+            self.ext.unreported.push(conn);
         }
     }
 
@@ -208,22 +209,28 @@ impl Sessions {
         channel: &str,
         sender: u64,
     ) -> Option<u64> {
-        self.ended_senders.last_number(&cx.seed, channel, sender)
+        self.ext
+            .ended_senders
+            .last_number(&cx.seed, channel, sender)
     }
 
     pub(crate) fn is_cancelled(&self, cx: &Context, channel: &str, upload: Sent) -> bool {
         let key = cx.seed.block(channel, upload.sender);
-        self.ended_senders.cancelled.get(key).is_some()
+        self.ext.ended_senders.cancelled.get(key).is_some()
     }
 
     pub(crate) fn remember_cancelled(&mut self, cx: &Context, channel: &str, upload: Sent) {
         let key = cx.seed.block(channel, upload.sender);
-        self.ended_senders.cancelled.raise(key, upload.number.get());
+        self.ext
+            .ended_senders
+            .cancelled
+            .raise(key, upload.number.get());
     }
 
     /// Keeps the number of a message that the history no longer has, for K (V3.4).
     pub(crate) fn remember_sent(&mut self, cx: &Context, channel: &str, sent: Sent) {
-        self.ended_senders
+        self.ext
+            .ended_senders
             .raise(cx, channel, sent.sender, sent.number.get());
     }
 }

@@ -5,17 +5,16 @@
 //! connection ends before that, the node has nothing to remember.
 
 use super::host::shortened;
-use crate::api::{ConnId, Frame, GroupId, Name};
 use crate::context::Context;
+use crate::envelope;
 use crate::session::{Conn, Effect, Sessions};
-use crate::wire::envelope;
+use crate::types::{ConnId, Frame, GroupId, Name};
 
 impl Sessions {
     /// The uid and the channel of a member whose next frame would be accepted as a message.
     pub(crate) fn sender(&self, conn: ConnId) -> Option<(&Name, GroupId)> {
         let session = self.session(conn)?;
-        let may_send = !session.is_watcher && !session.is_rewinding && session.rights().may_write();
-        may_send.then_some((&session.uid, session.group))
+        (!session.ext_may_not_send()).then_some((&session.uid, session.group))
     }
 
     /// Tells the [`sender`](Self::sender) of a message that it is refused.
@@ -30,10 +29,10 @@ impl Sessions {
             return None;
         };
         session.record_activity(cx.now.mono);
-        session.count_usage(cx, conn, &mut self.held, frame.payload.len());
+        session.count_usage(cx, conn, &mut self.ext.held, frame.payload.len());
 
         // A storage report would cover the refused number, so such a session is closed too.
-        let numbering = session.numbering.as_ref();
+        let numbering = session.ext.numbering.as_ref();
         let numbering =
             numbering.filter(|numbering| numbering.wants_refusals && numbering.reports.is_none());
         let sent = numbering.and_then(|numbering| numbering.next_sent());
@@ -41,7 +40,7 @@ impl Sessions {
             return self.host_refuses(cx, conn, Some(reason));
         };
 
-        session.is_rewinding = true;
+        session.ext.is_rewinding = true;
         let line = session.gets_live_stubs().then_some(session.group);
         let notice = envelope::refusal(sent.number.get(), shortened(reason));
         self.send_in_order(cx, line, conn, notice); // E5.1
@@ -58,6 +57,7 @@ impl Sessions {
         session.skip_charge(cx, conn);
 
         let own = session
+            .ext
             .numbering
             .as_ref()
             .and_then(|numbering| numbering.next_sent());
@@ -65,8 +65,8 @@ impl Sessions {
             .ok()
             .map(envelope::sender);
         if hash == own.map(|sent| sent.sender) {
-            session.is_rewinding = false;
-            session.next_sent(cx, &self.ended_senders); // E5.2
+            session.ext.is_rewinding = false;
+            session.next_sent(cx, &self.ext.ended_senders); // E5.2
         }
     }
 }

@@ -6,10 +6,11 @@ use alloc::boxed::Box;
 use alloc::format;
 use core::time::Duration;
 
-use crate::api::{ConnId, Frame, Output};
+use crate::api::Output;
 use crate::context::Context;
 use crate::history::{self, Commit};
 use crate::session::{Session, Sessions};
+use crate::types::{ConnId, Frame};
 
 /// A younger session is probably a command that waits for the report before it exits.
 const URGENT_AGE: Duration = Duration::from_secs(1);
@@ -40,7 +41,7 @@ impl Reports {
 impl Session {
     /// Asks the archive about the messages that have no report yet.
     pub(super) fn request_commit(&mut self, cx: &mut Context, conn: ConnId) {
-        if let Some(numbering) = &mut self.numbering
+        if let Some(numbering) = &mut self.ext.numbering
             && let Some(last) = numbering.last_sent()
             && let Some(reports) = numbering
                 .reports
@@ -55,7 +56,7 @@ impl Session {
                 channel: channel.name.clone(),
                 sender: last.sender,
                 first: reports.reported + 1,
-                is_urgent: reports.is_first || cx.now.mono < self.usage.joined + URGENT_AGE,
+                is_urgent: reports.is_first || cx.now.mono < self.ext.usage.joined + URGENT_AGE,
             };
             cx.emit_history(history::Output::Commit(Box::new(commit)));
         }
@@ -66,7 +67,7 @@ impl Sessions {
     /// Call it at the end of a step, so that the request follows the message's [`Output::Store`].
     #[inline]
     pub(crate) fn request_commits(&mut self, cx: &mut Context) {
-        while let Some(conn) = self.unreported.pop() {
+        while let Some(conn) = self.ext.unreported.pop() {
             if let Some(session) = self.session_mut(conn) {
                 session.request_commit(cx, conn);
             }
@@ -82,7 +83,7 @@ impl Sessions {
         if let Some(session) = self
             .session_mut(conn)
             .filter(|session| !session.is_lagging())
-            && let Some(numbering) = &mut session.numbering
+            && let Some(numbering) = &mut session.ext.numbering
             && let Some(last) = numbering.last_sent()
             && let Some(reports) = &mut numbering.reports
             && let Some(requested) = reports.requested

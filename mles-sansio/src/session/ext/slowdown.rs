@@ -2,10 +2,10 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{ConnId, GroupId};
 use crate::context::Context;
 use crate::history::{Backlog, Output};
 use crate::session::Sessions;
+use crate::types::{ConnId, GroupId};
 
 /// Bytes that a session may still send while the backlog is high.
 const ALLOWANCE: u64 = 64 << 10;
@@ -46,11 +46,11 @@ impl Slowdown {
 
 impl Sessions {
     pub(crate) fn set_backlog(&mut self, cx: &mut Context, backlog: Backlog) {
-        self.slowdown.backlog = backlog;
+        self.ext.slowdown.backlog = backlog;
         if backlog != Backlog::Low {
             return;
         }
-        for conn in core::mem::take(&mut self.slowdown).paused {
+        for conn in core::mem::take(&mut self.ext.slowdown).paused {
             if let Some(session) = self.session_mut(conn) {
                 session.record_activity(cx.now.mono);
                 cx.emit_history(Output::Unpause(conn)); // V4.7

@@ -2,16 +2,17 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{EntryId, Name, NodeId, Record};
-use crate::channel::{Channel, Position};
+use crate::channel::Channel;
 use crate::context::Context;
+use crate::envelope::Since;
+use crate::history::Overtaken;
 use crate::session::{Joiner, Session};
-use crate::wire::envelope::Since;
+use crate::types::{EntryId, Name, NodeId, Position, Record};
 use crate::wire::header::announces;
 
 impl Joiner {
     pub(crate) fn is_watcher(&self) -> bool {
-        self.extensions.watch.is_some()
+        self.ext.extensions.watch.is_some()
     }
 }
 
@@ -19,7 +20,7 @@ impl Session {
     /// A watcher takes no uid, so no entry is its own.
     #[inline]
     pub(super) fn has_uid(&self, uid: &Name) -> bool {
-        !self.is_watcher && self.uid == *uid
+        !self.ext.is_watcher && self.uid == *uid
     }
 }
 
@@ -41,17 +42,17 @@ pub(crate) fn replay_start(
         .into_iter()
         .nth_back(usize::try_from(last).unwrap_or(usize::MAX));
     // A large message leaves the history before older ones (M3.12).
-    let evicted = channel.history.losses.own().filter(|mark| {
+    let evicted = channel.history.ext.losses.own().filter(|mark| {
         since.is_some_and(|since| since.highest(mark.id().server) == Some(mark.seq))
     });
     let evicted = evicted.map(|mark| (mark.ts, mark.origin, mark.seq));
     let deleted = since.into_iter().flat_map(Since::iter).filter_map(|id| {
-        let deletion = cx.deletions.find(&channel.name, id)?;
+        let deletion = cx.ext.deletions.find(&channel.name, id)?;
         // Only the last message of a range has a known date. One of this run is not older than the run.
         let date = match deletion.range.high == id.number {
             true => deletion.newest,
             false if id.server == EntryId::new(cx.node_id, 0).server => {
-                deletion.newest.min(cx.clock.started)
+                deletion.newest.min(cx.ext.clock.started)
             }
             false => return None,
         };
@@ -86,20 +87,11 @@ fn arrivals(channel: &Channel) -> impl Iterator<Item = (EntryId, u64, u64)> {
     held.chain(
         channel
             .history
+            .ext
             .losses
             .iter()
             .map(|mark| (mark.id(), mark.ts, mark.stamp)),
     )
-}
-
-/// What the replay of a watcher leaves out by its date, although it may have arrived after the watcher's id (V6.6).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) struct Overtaken {
-    /// The stamp of the watcher's id, or a lower one. The archive may know it better.
-    pub(crate) passed: u64,
-    /// The highest stamp among such messages, as far as the node knows them.
-    pub(crate) latest: u64,
-    pub(crate) hidden_before: u64,
 }
 
 impl Overtaken {
@@ -114,6 +106,7 @@ impl Overtaken {
         let older = arrivals(channel)
             .filter(|(id, ts, _)| (hidden_before..=date).contains(ts) && !since.covers(*id));
         let change = cx
+            .ext
             .stamps
             .changes
             .get(&channel.name)
@@ -123,7 +116,7 @@ impl Overtaken {
             .chain(change.map(|change| change.stamp));
         Self {
             passed,
-            latest: stamps.fold(cx.stamps.doubted, u64::max),
+            latest: stamps.fold(cx.ext.stamps.doubted, u64::max),
             hidden_before,
         }
     }

@@ -3,10 +3,10 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt;
 
-use super::{Label, LinkFrame, Offers};
-use crate::api::{Frame, NodeId};
+use super::{Label, LinkFrame};
+use crate::types::{Frame, NodeId};
+use crate::wire::ext::ext_start_field;
 use crate::wire::json;
 
 impl LinkFrame {
@@ -18,10 +18,10 @@ impl LinkFrame {
                 let (uid, channel, path) = (it.uid, quoted(&it.channel), nodes(&it.path));
                 let auth = it.auth.as_ref().map(|auth| quoted(auth.reveal()));
                 let auth = auth.map_or(String::new(), |auth| format!(r#","auth":{auth}"#));
-                let (ts, max, offers) = (it.ts, it.max, it.offers);
+                let (ts, max, ext) = (it.ts, it.max, it.ext);
                 let probe = if it.probe { r#","probe":true"# } else { "" };
                 format!(
-                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{offers}{probe}}}"#
+                    r#"{{"uid":"{uid}","channel":{channel}{auth},"peer":true,"path":[{path}],"ts":{ts},"max":{max}{ext}{probe}}}"#
                 )
             }
             Self::Path { uid, path, turn } => {
@@ -32,13 +32,13 @@ impl LinkFrame {
                 uid,
                 channel,
                 have,
-                start,
+                ext,
             } => {
                 let have = have.iter().map(|(node, seq)| format!(r#""{node}":{seq}"#));
                 let (channel, have) = (quoted(channel), have.collect::<Vec<_>>().join(","));
-                let start = start.map_or(String::new(), |start| format!(r#","start":{start}"#));
+                let ext = ext_start_field(*ext);
                 format!(
-                    r#"{{"uid":"{uid}","channel":{channel},"peer":true,"have":{{{have}}}{start}}}"#
+                    r#"{{"uid":"{uid}","channel":{channel},"peer":true,"have":{{{have}}}{ext}}}"#
                 )
             }
             Self::Done { uid, channel } => {
@@ -49,9 +49,7 @@ impl LinkFrame {
                 let channel = quoted(channel);
                 format!(r#"{{"uid":"{uid}","channel":{channel},"peer":false}}"#)
             }
-            Self::Counter { uid, counter, ts } => {
-                format!(r#"{{"uid":"{uid}","peer":true,"counter":{counter},"ts":{ts}}}"#)
-            }
+            Self::Ext(ext) => ext.ext_compose(),
             Self::Message(label) => return label.compose(),
         })
     }
@@ -63,37 +61,10 @@ impl Label {
     pub fn compose(&self) -> Frame {
         let (uid, channel) = (quoted(&self.uid), quoted(&self.channel));
         let (node, seq, ts) = (self.origin, self.seq, self.ts);
-        let sent = self
-            .sent
-            .map_or(String::new(), |sent| format!(r#","sent":"{sent}""#));
-        let date = self
-            .date
-            .map_or(String::new(), |date| format!(r#","date":{date}"#));
+        let ext = &self.ext;
         Frame::text(format!(
-            r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{sent}{date}}}"#
+            r#"{{"uid":{uid},"channel":{channel},"node":"{node}","seq":{seq},"ts":{ts}{ext}}}"#
         ))
-    }
-}
-
-/// The fields of JSON, each after a comma.
-impl fmt::Display for Offers {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(is_replica) = self.replica {
-            write!(f, r#","replica":{is_replica}"#)?;
-        }
-        if self.history {
-            f.write_str(r#","history":1"#)?;
-        }
-        if self.prefixes {
-            f.write_str(r#","prefixes":true"#)?;
-        }
-        if self.repair {
-            f.write_str(r#","repair":1"#)?;
-        }
-        if let Some(counter) = self.counter {
-            write!(f, r#","counter":{counter}"#)?;
-        }
-        Ok(())
     }
 }
 

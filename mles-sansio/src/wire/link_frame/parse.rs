@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use super::{Handshake, LINK_HEADER_MAX, Label, LinkFrame, Offers};
-use crate::api::{Frame, Kind, Name, NodeId};
+use super::{Handshake, LINK_HEADER_MAX, Label, LinkFrame};
+use crate::types::{Frame, Kind, Name, NodeId};
 use crate::wire::auth::Auth;
-use crate::wire::envelope::parse_sent;
+use crate::wire::ext::{ext_label_fields, ext_offers, ext_parse_frame, ext_start};
 use crate::wire::header::HEADER_MAX;
 use crate::wire::json::{self, Value};
 
@@ -29,7 +29,6 @@ pub fn parse(frame: &Frame) -> Option<LinkFrame> {
     from_members(&mut values)
 }
 
-/// An invalid value of an extension's field counts as absent.
 fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     let mut take = |name| values[NAMES.iter().position(|it| *it == name)?].take();
     if let Some(origin) = take("node") {
@@ -37,24 +36,21 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
         // Both names come from one client header, which limits their length (H2.1, F1.2).
         let is_valid = take("peer").is_none() && uid.len() + channel.len() <= HEADER_MAX;
         let ts = take("ts")?.into_number().filter(|ts| *ts > 0)?;
-        let date = take("date")
-            .and_then(Value::into_number)
-            .filter(|date| *date < ts);
         return is_valid.then_some(LinkFrame::Message(Label {
             uid,
             channel,
             origin: node(origin)?,
             seq: take("seq")?.into_number().filter(|seq| *seq > 0)?,
             ts,
-            date: date.and_then(core::num::NonZeroU64::new),
-            sent: parse_sent(take("sent")),
+            ext: ext_label_fields(ts, &mut take),
         }));
     }
     let (uid, peer) = (node(take("uid")?)?, boolean(take("peer")?)?);
     let Some(channel) = take("channel") else {
         let Some(nodes) = take("path") else {
-            let (counter, ts) = (take("counter")?.into_number()?, take("ts")?.into_number()?);
-            return peer.then_some(LinkFrame::Counter { uid, counter, ts });
+            return ext_parse_frame(uid, &mut take)
+                .filter(|_| peer)
+                .map(LinkFrame::Ext);
         };
         let (path, turn) = (path(nodes)?, flag(take("turn"))?);
         return peer.then_some(LinkFrame::Path { uid, path, turn });
@@ -65,12 +61,12 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
     }
     if let Some(have) = take("have") {
         let have = numbers(have)?;
-        let start = take("start").and_then(Value::into_number);
+        let ext = ext_start(&mut take);
         return Some(LinkFrame::Join {
             uid,
             channel,
             have,
-            start,
+            ext,
         });
     }
     if let Some(done) = take("done") {
@@ -88,17 +84,11 @@ fn from_members(values: &mut [Option<Value<'_>>]) -> Option<LinkFrame> {
         ts: take("ts")?.into_number()?,
         max: take("max")?.into_number()?,
         probe: flag(take("probe"))?,
-        offers: Offers {
-            history: take("history").and_then(Value::into_number) >= Some(1),
-            prefixes: take("prefixes").and_then(boolean) == Some(true),
-            repair: take("repair").and_then(Value::into_number) >= Some(1),
-            replica: take("replica").and_then(boolean),
-            counter: take("counter").and_then(Value::into_number),
-        },
+        ext: ext_offers(&mut take),
     }))
 }
 
-/// Other fields are ignored (F1.1).
+/// Other fields are ignored (F1.1). `sent` and the names from `start` on belong to extensions.
 const NAMES: [&str; 21] = [
     "uid", "channel", "node", "seq", "ts", "sent", "peer", "auth", "path", "max", "have", "done",
     "probe", "turn", "start", "history", "prefixes", "repair", "replica", "counter", "date",

@@ -4,8 +4,9 @@ use alloc::borrow::ToOwned;
 use alloc::{format, vec};
 
 use super::*;
-use crate::api::Frame;
+use crate::types::Frame;
 use crate::wire::auth::Auth;
+use crate::wire::ext::{LabelFields, Offers};
 
 const N: NodeId = NodeId(0x0123_4567_89ab_cdef);
 const O: NodeId = NodeId(u128::MAX);
@@ -21,7 +22,7 @@ fn frames() -> Vec<(LinkFrame, &'static str)> {
         ts: (1 << 53) - 1,
         max: 0,
         probe: true,
-        offers: Offers::default(),
+        ext: Offers::default(),
     };
     let bare = Handshake {
         auth: None,
@@ -40,14 +41,13 @@ fn frames() -> Vec<(LinkFrame, &'static str)> {
         origin: O,
         seq: 1,
         ts: 2,
-        sent: None,
-        date: None,
+        ext: LabelFields::default(),
     };
     let (uid, join) = (N, |have| LinkFrame::Join {
         uid: N,
         channel: channel(),
         have,
-        start: None,
+        ext: None,
     });
     vec![
         (
@@ -138,7 +138,7 @@ fn members_come_in_any_order_with_others_and_each_once() {
         uid,
         channel,
         have,
-        start: None,
+        ext: None,
     };
     assert_eq!(parse(&Frame::text(swapped)), Some(join));
 }

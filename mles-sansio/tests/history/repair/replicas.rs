@@ -2,8 +2,8 @@
 
 use mles_sansio::access::Channels;
 use mles_sansio::history::{Retentions, Stub};
-use mles_sansio::internal::protection::{Lack, Protection, protections};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::protection::{Lack, Protection, protections};
 use mles_sansio::{DialFault, Frame, Output, PeerId};
 
 use super::*;

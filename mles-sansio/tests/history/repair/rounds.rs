@@ -63,7 +63,7 @@ fn a_failed_or_partial_answer_is_no_complete_comparison() {
             peer,
             json!({"repair": "channels", "channels": []}),
         );
-        let status = server.world.node.repairs().next().unwrap();
+        let status = server.world.node.internals().repairs().next().unwrap();
         assert_eq!(
             (status.compared_at.is_some(), status.is_incomplete),
             (is_complete, !is_complete)

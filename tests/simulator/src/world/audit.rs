@@ -115,7 +115,7 @@ impl World<'_> {
         }
         self.judge_status()?;
         self.judge_payload_files()?;
-        let has_copies = |node: &Node| node.repairs().any(|repair| repair.copied > 0);
+        let has_copies = |node: &Node| node.internals().repairs().any(|repair| repair.copied > 0);
         let has_copies = self
             .processes
             .iter()
@@ -129,7 +129,11 @@ impl World<'_> {
     /// An incomplete comparison is repeated after a pause that grows with its size (V9.3). A full archive
     /// never completes it (V4.8).
     fn await_repairs(&mut self) {
-        let is_incomplete = |node: &Node| node.repairs().any(|repair| repair.is_incomplete);
+        let is_incomplete = |node: &Node| {
+            node.internals()
+                .repairs()
+                .any(|repair| repair.is_incomplete)
+        };
         let deadline = self.now() + 1200 * SECOND;
         while self
             .processes

@@ -2,7 +2,7 @@
 
 use mles_sansio::Node;
 use mles_sansio::history::Input;
-use mles_sansio::internal::protection::{Coverage, Profile, Protection, protections};
+use mles_sansio::unstable::protection::{Coverage, Profile, Protection, protections};
 
 use super::{World, abort};
 use crate::coverage::Rare;
@@ -103,7 +103,9 @@ impl World<'_> {
                 < self
                     .processes
                     .iter()
-                    .filter_map(|process| process.inspect(|node| node.repairs().count()))
+                    .filter_map(|process| {
+                        process.inspect(|node| node.internals().repairs().count())
+                    })
                     .sum()
         {
             return Err(Violation::new(

@@ -1,8 +1,8 @@
 //! HTTP requests, and the operator's commands for messages.
 
 use mles_sansio::history::Position;
-use mles_sansio::internal::PageRequest;
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::PageRequest;
 use mles_sansio::{EntryId, Frame};
 use mles_server::history::contents::export::export;
 use mles_server::run::stepped::Services;

@@ -61,7 +61,7 @@ impl World<'_> {
             })
             .ok()?;
             let cursor = position.map_or(Some(Cursor::at_time(0)), |text| Cursor::parse(&text));
-            Some(feed::compose_header(
+            Some(mles_sansio::unstable::compose_header(
                 ("feed", secret(setup.key).as_ref()),
                 &list,
                 None,

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use mles_client::Envelope;
 use mles_sansio::Name;
 use mles_sansio::alert::{Alert, Priority, Reaction, mentions, split_reply};
-use mles_sansio::internal::sequence::TAG_PREFIX;
+use mles_sansio::unstable::sequence::TAG_PREFIX;
 
 use super::{Chat, TypedCommand};
 use crate::client::show;

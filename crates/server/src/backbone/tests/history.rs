@@ -1,8 +1,8 @@
 //! Deletions and losses between servers on one engine.
 
 use mles_sansio::NodeId;
-use mles_sansio::history::wire::HistoryFrame;
 use mles_sansio::history::{Deletion, IdRange, Loss};
+use mles_sansio::unstable::history_frame::HistoryFrame;
 
 use super::peer::{Peer, Received, backbone, room};
 use super::process::{Engine, soon};

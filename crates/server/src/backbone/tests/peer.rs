@@ -5,8 +5,9 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use mles_common::websocket::{Incoming, MaskBuffer, Reader, encode_header, put_close, put_ping};
-use mles_sansio::history::wire::HistoryFrame;
-use mles_sansio::peering::wire::{self, Handshake, Label, LinkFrame};
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::{Handshake, Label, LabelFields, LinkFrame};
 use mles_sansio::{Frame, Name, NodeId};
 
 use super::process::{Engine, LIMITS};
@@ -85,7 +86,7 @@ impl Peer {
                 ts: 1,
                 max: 16 << 20,
                 probe: false,
-                offers: wire::Offers {
+                ext: wire::Offers {
                     history,
                     ..Default::default()
                 },
@@ -122,7 +123,7 @@ impl Peer {
                 uid,
                 channel,
                 have,
-                start: None,
+                ext: None,
             }
             .compose(),
         );
@@ -136,13 +137,12 @@ impl Peer {
         self.seq += 1;
         self.send(
             LinkFrame::Message(Label {
-                sent: None,
                 uid: "alice".into(),
                 channel: room(),
                 origin: self.id,
                 seq: self.seq,
                 ts: self.seq,
-                date: None,
+                ext: LabelFields::default(),
             })
             .compose(),
         );
@@ -186,7 +186,7 @@ impl Peer {
         if let Some((_, frame)) = HistoryFrame::parse(&frame) {
             return Received::History(frame);
         }
-        self.has_history |= matches!(wire::parse(&frame), Some(LinkFrame::Handshake(handshake)) if handshake.offers.history);
+        self.has_history |= matches!(wire::parse(&frame), Some(LinkFrame::Handshake(handshake)) if handshake.ext.history);
         match wire::parse(&frame) {
             Some(LinkFrame::Handshake(handshake)) => Received::Handshake {
                 backbone: handshake.uid,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mles_sansio::history::{Deletion, IdRange};
-use mles_sansio::internal::{Reference, person};
+use mles_sansio::unstable::{Reference, person};
 use mles_sansio::{EntryId, Kind, Name, Record, Sent, header};
 
 use crate::Node;
@@ -162,7 +162,7 @@ impl Selection {
         for (at, channel, record) in node.records_after(None) {
             let is_wanted = filter.channel.as_deref().is_none_or(|it| *it == **channel);
             if is_wanted && !header::announces(&record.frame, &record.uid, channel) {
-                let who = filter.who.as_ref().and_then(|_| node.who(at));
+                let who = filter.who.as_ref().and_then(|_| node.internals().who(at));
                 selection.add(filter, &Candidate::of(channel, record, who.map(|it| &**it)));
             }
         }

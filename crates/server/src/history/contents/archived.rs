@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use mles_sansio::header::announces;
 use mles_sansio::history::{Archived, Position, Rows, Scan};
-use mles_sansio::internal::{Found, Queries};
+use mles_sansio::unstable::{Found, Queries};
 use mles_sansio::{EntryId, NodeId, Record};
 use rusqlite::Connection;
 

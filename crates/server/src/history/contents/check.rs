@@ -5,7 +5,7 @@ use std::path::Path;
 
 use mles_sansio::Name;
 use mles_sansio::history::{Archived, Position, Rows, Scan};
-use mles_sansio::internal::{Found, Queries};
+use mles_sansio::unstable::{Found, Queries};
 use rusqlite::Connection;
 
 use super::source::{check_log, open, with_path};

@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use mles_sansio::history::TimeNote;
+use mles_sansio::unstable::TimeNote;
 use rusqlite::{Connection, OptionalExtension};
 
 use super::sql::number;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use mles_sansio::Name;
 use mles_sansio::history::Deletion;
-use mles_sansio::internal::{Reference, Role, person};
+use mles_sansio::unstable::{Reference, Role, person};
 
 use super::History;
 use crate::history::base::progress::{OnProgress, Progress, REMOVING, REWRITING, SEARCHING};
@@ -52,7 +52,10 @@ fn unreached(node: &mles_sansio::Node) -> Vec<String> {
         .peering
         .open
         .then(|| "peers without a key".to_owned());
-    let peers = node.links_without_deletions().filter(|_| open.is_none());
+    let peers = node
+        .internals()
+        .links_without_deletions()
+        .filter(|_| open.is_none());
     let peers = Vec::from_iter(peers.map(|peer| format!("the peer {peer}")));
     let bridges = config.bridges.iter();
     let bridges = bridges.map(|bridge| format!("the bridged server {bridge}"));
@@ -197,7 +200,12 @@ impl Eraser {
                 Some(original) if original.is_file && role == Role::Edit => false,
                 Some(original) => self
                     .0
-                    .ask(move |thread| thread.node().is_one_person(&original.uid, &named.uid))
+                    .ask(move |thread| {
+                        thread
+                            .node()
+                            .internals()
+                            .is_one_person(&original.uid, &named.uid)
+                    })
                     .ok_or(STOPPING)?,
                 None => true,
             };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use mles_sansio::history::{Archived, Position};
-use mles_sansio::internal::Found;
+use mles_sansio::unstable::Found;
 use mles_sansio::{Name, Record};
 
 use super::History;

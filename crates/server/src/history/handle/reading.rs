@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use mles_sansio::access::Rights;
 use mles_sansio::history::{self, Archived, DeleteRefusal, Position, Retention};
-use mles_sansio::internal::{
+use mles_sansio::publish::{Caller, Rejection};
+use mles_sansio::unstable::{
     Coverage, Found, OtherVersions, Page, PageRequest, Queries, View, Visitor, Wanted,
 };
-use mles_sansio::publish::{Caller, Rejection};
 use mles_sansio::{EntryId, Name, Output, Record};
 
 use super::submission::COMMIT_TIMEOUT;

@@ -2,8 +2,9 @@
 
 use std::ops::ControlFlow;
 
-use mles_sansio::history::{FETCH_BYTES, Progress};
-use mles_sansio::internal::Found;
+use mles_sansio::history::Progress;
+use mles_sansio::unstable::FETCH_BYTES;
+use mles_sansio::unstable::Found;
 
 use super::History;
 use crate::history::base::unavailable::Unavailable;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use mles_sansio::access::Rights;
 use mles_sansio::history::Stub;
-use mles_sansio::internal::Found;
 use mles_sansio::publish::{Caller, Identity, Rejection};
+use mles_sansio::unstable::Found;
 use mles_sansio::{EntryId, Frame};
 
 use super::History;

@@ -2,7 +2,8 @@
 
 use std::sync::mpsc::SyncSender;
 
-use mles_sansio::history::{Commit, Copies, FetchId, Input, Merge};
+use mles_sansio::history::{Commit, FetchId, Input};
+use mles_sansio::unstable::{Copies, Merge};
 
 use crate::base::inbox::Inbox;
 

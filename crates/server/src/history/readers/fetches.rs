@@ -6,7 +6,8 @@ use std::sync::mpsc::{Receiver, Sender};
 
 use mles_common::io::thread::lock;
 use mles_sansio::Name;
-use mles_sansio::history::{Fetch, Fetched, Input, Progress, answer, answer_feed, answer_names};
+use mles_sansio::history::{Fetch, Fetched, Input, Progress, answer};
+use mles_sansio::unstable::{answer_feed, answer_names};
 use rusqlite::Connection;
 
 use super::flush::{flush, flush_feed};

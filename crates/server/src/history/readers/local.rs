@@ -7,7 +7,7 @@ use mles_sansio::EntryId;
 use mles_sansio::history::{
     Archived, Fetch, Fetched, Position, Progress, Retentions, Rows, answer,
 };
-use mles_sansio::internal::{Found, Queries, Visitor, Wanted};
+use mles_sansio::unstable::{Found, Queries, Visitor, Wanted};
 
 use super::{FileReader, Payload};
 use crate::history::base::health::FREE_MIN;

@@ -13,10 +13,9 @@ use client::{Client, OUTAGE_MAX};
 use mles_common::io::address::Address;
 use mles_common::io::clock::Clock;
 use mles_common::io::thread::{SERVICE, lock, spawn};
-use mles_sansio::history::{
-    Archived, FETCH_BYTES, Fetch, Fetched, Input, Position, Progress, Retentions,
-};
-use mles_sansio::internal::{Found, Visitor, Wanted};
+use mles_sansio::history::{Archived, Fetch, Fetched, Input, Position, Progress, Retentions};
+use mles_sansio::unstable::FETCH_BYTES;
+use mles_sansio::unstable::{Found, Visitor, Wanted};
 use mles_sansio::{EntryId, Key};
 use wire::{Answer, Query};
 

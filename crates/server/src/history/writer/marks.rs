@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::{Instant, UNIX_EPOCH};
 
 use mles_common::io::file::with_suffix;
-use mles_sansio::history::{self, GeneralLoss, TimeNote};
+use mles_sansio::history::{self, GeneralLoss};
+use mles_sansio::unstable::TimeNote;
 use mles_sansio::{Name, NodeId};
 
 use super::{Writer, opened};

@@ -167,7 +167,7 @@ impl Writer {
         self.care.has_unknown_loss |= extent == Extent::Part;
         let is_partly_read = &self.queue.is_partly_read;
         is_partly_read.store(extent != Extent::Whole, Ordering::Relaxed);
-        self.first_stamps = node.stamps();
+        self.first_stamps = node.internals().stamps();
         let counter = node.counter(start_time(&machine));
         self.marks.raise(counter);
         self.marks.unchecked_start = (extent != Extent::Whole).then_some(counter);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::alert::{Alert, Fields, Priority};
 use mles_sansio::control::{self, SERVER_UID};
-use mles_sansio::internal::sequence::{State, Version};
+use mles_sansio::unstable::sequence::{State, Version};
 use mles_sansio::{EntryId, Frame, Name};
 
 use super::operator::Operator;

@@ -1,6 +1,6 @@
 //! What a server says about its counter, its clock and the clocks of its peers (spec: V8).
 
-use mles_sansio::history::TimeNote;
+use mles_sansio::unstable::TimeNote;
 use mles_sansio::{Node, Now};
 
 use super::operator::Operator;
@@ -35,7 +35,7 @@ pub(super) fn problems(node: &Node, now: Now) -> Vec<(Code, String)> {
         problems.push((Code::ClockBehind, text.to_owned()));
     }
 
-    for peer in node.peer_clocks() {
+    for peer in node.internals().peer_clocks() {
         let (node, minutes) = (peer.node, peer.lead.unsigned_abs() / MINUTE);
         if peer.lead.unsigned_abs() > SKEW_MAX {
             let side = if peer.lead > 0 { "ahead of" } else { "behind" };

@@ -10,7 +10,7 @@ use mles_common::io::thread::lock;
 use mles_connection::json::time;
 use mles_sansio::Source;
 use mles_sansio::control::{Filter, SlowedSender};
-use mles_sansio::history::RepairStatus;
+use mles_sansio::unstable::RepairStatus;
 
 use super::alerts::tracker::{Finding, Findings};
 use super::clock;
@@ -185,7 +185,7 @@ impl Operator {
         };
         let found = node.inspect(|node, now| {
             let blocks = node.blocks(now).take(BLOCKS_SHOWN);
-            let slowed = node.slowed_senders(now);
+            let slowed = node.internals().slowed_senders(now);
             let slowed = slowed.filter(|it| it.duration > SLOWED_LONG);
             (
                 Vec::from_iter(blocks.map(block_status)),

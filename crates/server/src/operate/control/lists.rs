@@ -40,7 +40,7 @@ impl Operator {
             let (unix, part, next) = self.node.inspect(move |node, now| {
                 let mut part = Vec::from_iter(node.sessions_after(now, last).take(PART));
                 let next = part.get(PART - 1).map(|it| it.conn);
-                part.retain(|it| node.is_selected(&filter, it));
+                part.retain(|it| node.internals().is_selected(&filter, it));
                 (now.unix, part, next)
             })?;
             part.iter().try_for_each(|it| emit(session_row(it, unix)))?;
@@ -129,7 +129,7 @@ impl Operator {
         let channel = channel.ok_or("the list of messages needs a channel")?;
         let name = channel.clone();
         let window = self.node.inspect(move |node, _| {
-            let messages = node.messages_of(&name);
+            let messages = node.internals().messages_of(&name);
             Vec::from_iter(messages.map(|(record, who)| (record.clone(), who.cloned())))
         })?;
         let latest = self.history.latest((&channel, &window), filter, count)?;

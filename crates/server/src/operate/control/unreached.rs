@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 use std::time::{Duration, Instant};
 
-use mles_sansio::internal::protection::protections;
+use mles_sansio::unstable::protection::protections;
 
 use super::Operator;
 use super::protocol::Unreached;
@@ -85,6 +85,7 @@ impl Operator {
             let is_database = |peer| has_backbone && node.upstream() == Some(peer);
 
             let peers = node
+                .internals()
                 .link_sources()
                 .filter(|(peer, _)| !replicas.contains(peer) && !is_database(*peer));
             let peers = peers.map(|(_, source)| {

@@ -5,7 +5,7 @@ use std::fmt::{Display, Write};
 use std::sync::atomic::Ordering::Relaxed;
 
 use mles_connection::http::STATUSES;
-use mles_sansio::internal::protection::Coverage;
+use mles_sansio::unstable::protection::Coverage;
 
 use super::closes::CloseCause;
 use super::{INFALLIBLE, Snapshot};

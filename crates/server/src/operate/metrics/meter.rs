@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use mles_common::io::thread::lock;
 use mles_connection::admission::Admission;
 use mles_sansio::access::Denial;
-use mles_sansio::history::RepairStatus;
+use mles_sansio::unstable::RepairStatus;
 use mles_sansio::{CloseReason, Name, Node};
 
 use super::{NodeCounters, Process, Snapshot, TreePosition};
@@ -88,6 +88,7 @@ impl Meter {
         let phase = |link: &RepairStatus| (link.node, link.compared_at.is_some());
         if let Some(trigger) = &self.on_link_change
             && node
+                .internals()
                 .repairs()
                 .map(|link| phase(&link))
                 .ne(counters.repairs.iter().map(phase))
@@ -95,7 +96,7 @@ impl Meter {
             let _ = trigger.send(());
         }
         counters.repairs.clear();
-        counters.repairs.extend(node.repairs());
+        counters.repairs.extend(node.internals().repairs());
     }
 
     /// Counts a session that the node closes.

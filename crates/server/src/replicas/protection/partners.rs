@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv6Addr};
 
 use mles_sansio::Node;
-use mles_sansio::internal::protection::{Coverage, Profile, protections};
+use mles_sansio::unstable::protection::{Coverage, Profile, protections};
 
 /// Limit on the servers that are remembered while they are away.
 pub(super) const REMEMBERED_MAX: usize = 64;
@@ -64,7 +64,7 @@ impl Partner {
 /// The current links. `is_replica` describes this server.
 pub(super) fn linked(node: &Node, is_replica: bool, now: u64) -> Vec<Partner> {
     let reports = Vec::from_iter(protections(node));
-    let partners = node.repairs().map(|link| {
+    let partners = node.internals().repairs().map(|link| {
         let report = reports.iter().find(|report| report.node == link.node);
         let address = Ipv6Addr::from_bits(link.source.0).to_canonical();
         let name = report.map(|report| plain_name(&report.profile.name));

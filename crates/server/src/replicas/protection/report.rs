@@ -2,7 +2,7 @@
 
 use mles_connection::json::time;
 use mles_sansio::Name;
-use mles_sansio::internal::protection::{Coverage, Lack, Profile};
+use mles_sansio::unstable::protection::{Coverage, Lack, Profile};
 
 use super::partners::{Partner, Role};
 use crate::base::problem::Code;

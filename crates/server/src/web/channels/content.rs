@@ -5,8 +5,9 @@
 pub(super) use content_type::{Category, ContentType};
 use mles_common::chat;
 use mles_common::io::text::BYTE_ORDER_MARK;
-use mles_sansio::alert::{Captioned, Fields};
-use mles_sansio::internal::sequence::{State, Version};
+use mles_sansio::alert::Fields;
+use mles_sansio::unstable::Captioned;
+use mles_sansio::unstable::sequence::{State, Version};
 use mles_sansio::{Frame, Name};
 pub(super) use warning::Warning;
 

@@ -83,7 +83,9 @@ impl Channels {
         (caller.user, caller.feed) = (None, Some(list.clone())); // A feed takes no name.
         let reader = self.identify(request.client, caller, Rights::Read)?;
         let identity = (&*reader.uid, reader.key.as_ref());
-        Ok(feed::compose_header(identity, &list, last, cursor))
+        Ok(mles_sansio::unstable::compose_header(
+            identity, &list, last, cursor,
+        ))
     }
 }
 

@@ -4,7 +4,7 @@ use data_encoding::BASE64_NOPAD;
 use encoding_rs::{Encoding, WINDOWS_1252};
 use mles_connection::http::Head;
 use mles_sansio::alert::{Alert, Fields, Priority};
-use mles_sansio::internal::sequence::TAG_PREFIX;
+use mles_sansio::unstable::sequence::TAG_PREFIX;
 use percent_encoding::percent_decode_str;
 
 use super::content::Warning;

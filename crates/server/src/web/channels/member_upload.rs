@@ -76,7 +76,10 @@ impl Channels {
             if cancels {
                 thread.step(Input::CancelUpload(Box::new(caller.clone())).into());
             }
-            let state = thread.node().upload_state(thread.now(), &caller)?;
+            let state = thread
+                .node()
+                .internals()
+                .upload_state(thread.now(), &caller)?;
             if state == UploadState::Open {
                 thread.identify(caller, Rights::Write)?; // Q6.2
             }

@@ -2,8 +2,8 @@
 
 use mles_connection::http::Head;
 use mles_sansio::history::{Archived, DeleteRefusal};
-use mles_sansio::internal::{Found, OtherVersions};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::{Found, OtherVersions};
 use mles_sansio::{EntryId, Kind};
 
 use super::reading::unavailable;

@@ -9,8 +9,8 @@ use mles_connection::http::Head;
 use mles_connection::pending::Policy;
 use mles_sansio::access::Channels as Pattern;
 use mles_sansio::feed::List;
-use mles_sansio::internal::sequence::State;
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::sequence::State;
 use mles_sansio::{EntryId, Name};
 use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
@@ -212,7 +212,7 @@ impl Channels {
     /// The first column of the caller's line in the key file.
     fn label(&self, request: &Request<'_, '_>, caller: &Caller) -> Result<Option<Name>, Response> {
         let (node, key) = (NodeHandle::new(self.inbox.clone()), caller.key.clone());
-        match node.inspect(move |node, now| node.label_of(now, key.as_ref())) {
+        match node.inspect(move |node, now| node.internals().label_of(now, key.as_ref())) {
             Ok(label) => label.map_err(|rejection| rejected(request.client, &rejection)),
             Err(_) => Err(refused(mles_connection::http::Refusal::ShuttingDown)),
         }

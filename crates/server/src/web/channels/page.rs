@@ -7,8 +7,8 @@ use bytes::Bytes;
 use mles_connection::json::line::{Content, Layout, Line, write_payload};
 use mles_sansio::history::Archived;
 use mles_sansio::history::Position;
-use mles_sansio::internal::{self, PageRequest, Related};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::{self, PageRequest, Related};
 
 use super::Channels;
 use super::query::{self, Before, PageQuery};
@@ -127,7 +127,7 @@ impl Write for Draft {
 }
 
 struct Page {
-    selected: internal::Page,
+    selected: unstable::Page,
     is_current: bool,
     _reservation: Counted,
 }

@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use mles_sansio::alert::{Captioned, prefix};
+use mles_sansio::alert::prefix;
+use mles_sansio::unstable::Captioned;
 use mles_sansio::{Kind, Record};
 use unicode_normalization::UnicodeNormalization;
 

@@ -7,10 +7,10 @@ use std::ops::ControlFlow;
 
 use mles_sansio::alert::Fields;
 use mles_sansio::history::{Archived, Position};
-use mles_sansio::internal::sender_of;
-use mles_sansio::internal::sequence::{Search, Version};
-use mles_sansio::internal::{Role, Wanted};
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::sender_of;
+use mles_sansio::unstable::sequence::{Search, Version};
+use mles_sansio::unstable::{Role, Wanted};
 
 use crate::history::base::unavailable::Unavailable;
 use crate::history::handle::History;

@@ -6,7 +6,7 @@
 use chat_message::{ChatMessage, TEXT_FIELDS};
 use document::Document;
 use mles_connection::http::Head;
-use mles_sansio::internal::sequence::{State, Version};
+use mles_sansio::unstable::sequence::{State, Version};
 pub(super) use preset::Preset;
 use template::{Filler, RESULT_MAX};
 

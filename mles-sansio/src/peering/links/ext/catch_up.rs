@@ -9,14 +9,16 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{ConnId, GroupId, Instant};
-use crate::channel::{Channel, Mark, Noticed};
+use crate::channel::Channel;
+use crate::channel::ext::{Mark, Noticed};
 use crate::context::Context;
 use crate::history::{Archived, Fetch, FetchId, Fetched, Output, Progress, Purpose, UNKNOWN};
 use crate::peering::links::Links;
-use crate::peering::links::channel_sync::{ChannelSync, Source};
+use crate::peering::links::channel_sync::ChannelSync;
+use crate::peering::links::ext::Source;
 use crate::peering::links::link::Link;
 use crate::peering::links::outgoing::{Batch, EXISTS, Messages};
+use crate::types::{ConnId, GroupId, Instant};
 use crate::wire::header::announces;
 
 /// Time for the archive to make progress.
@@ -73,7 +75,7 @@ const LEFT: GroupId = GroupId::SILENCE;
 
 impl Links {
     /// Adds the archived messages of a channel, if it is its turn.
-    pub(crate) fn write_archived(
+    pub(crate) fn ext_write_archived(
         &mut self,
         cx: &mut Context,
         (conn, group): (ConnId, GroupId),
@@ -81,6 +83,7 @@ impl Links {
     ) -> Messages {
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
         let turn = link
+            .ext
             .catch_ups
             .turn
             .iter()
@@ -88,25 +91,27 @@ impl Links {
         let mut messages = turn
             .flat_map(|turn| &turn.answer)
             .flat_map(|answer| &answer.messages);
-        if messages.any(|message| link.outgoing_parts.delays(&message.record)) {
+        if messages.any(|message| link.ext.outgoing_parts.delays(&message.record)) {
             link.await_transfer(cx, conn, group);
             return Messages::MustWait;
         }
         let is_answered = |turn: &mut Turn| turn.group == group && turn.answer.is_some();
-        if let Some(turn) = link.catch_ups.turn.take_if(is_answered) {
+        if let Some(turn) = link.ext.catch_ups.turn.take_if(is_answered) {
             link.finish_turn(cx, turn, batch);
         }
         let sync = link.channels.get_mut(&group).expect(EXISTS);
         let channel = cx.channels.get(group).expect(EXISTS);
-        match sync.source {
-            Source::Window if channel.archive.survey.is_done() && sync.has_loss_after_start() => {
-                sync.source = Source::Archive; // V5.7
-                link.catch_ups.waiting.push_back((group, cx.now.mono));
+        match sync.ext.source {
+            Source::Window
+                if channel.ext.archive.survey.is_done() && sync.has_loss_after_start() =>
+            {
+                sync.ext.source = Source::Archive; // V5.7
+                link.ext.catch_ups.waiting.push_back((group, cx.now.mono));
             }
-            Source::FailedArchive => sync.source = Source::Window,
+            Source::FailedArchive => sync.ext.source = Source::Window,
             Source::Window | Source::Archive => {}
         }
-        let is_caught_up = sync.source == Source::Window;
+        let is_caught_up = sync.ext.source == Source::Window;
         link.start_turn(cx, conn);
         if is_caught_up {
             Messages::MayFollow
@@ -120,7 +125,13 @@ impl Links {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
-        let Some(turn) = link.catch_ups.turn.as_mut().filter(|turn| turn.id == it.id) else {
+        let Some(turn) = link
+            .ext
+            .catch_ups
+            .turn
+            .as_mut()
+            .filter(|turn| turn.id == it.id)
+        else {
             return;
         };
         let group = turn.group;
@@ -131,17 +142,21 @@ impl Links {
     }
 
     /// If the archive does not answer, no channel of the link waits for it any longer.
-    pub(crate) fn check_fetch_deadline(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
+    pub(crate) fn ext_check_fetch_deadline(
+        &mut self,
+        cx: &mut Context,
+        conn: ConnId,
+    ) -> Option<()> {
         let link = self.by_conn.get_mut(&conn)?;
         link.start_turn(cx, conn);
-        let turn = link.catch_ups.turn.as_ref()?;
+        let turn = link.ext.catch_ups.turn.as_ref()?;
         if turn.answer.is_some() || cx.now.mono < turn.requested_at + FETCH_TIMEOUT {
             return None;
         }
         let failed = Box::new(Fetched::failed(turn.id));
-        for (group, _) in core::mem::take(&mut link.catch_ups.waiting) {
+        for (group, _) in core::mem::take(&mut link.ext.catch_ups.waiting) {
             if let Some(sync) = link.channels.get_mut(&group) {
-                sync.source = Source::FailedArchive;
+                sync.ext.source = Source::FailedArchive;
                 link.queue_channel(group);
             }
         }
@@ -158,22 +173,26 @@ impl Link {
         conn: ConnId,
         group: GroupId,
     ) -> Option<()> {
-        self.outgoing_parts.wait(group);
+        self.ext.outgoing_parts.wait(group);
         let sync = self.channels.get_mut(&group)?;
         let turn = self
+            .ext
             .catch_ups
             .turn
             .take_if(|turn| turn.group == group && turn.answer.is_some())?;
         for (mark, is_guess) in turn.losses {
             sync.add_loss(mark, is_guess);
         }
-        self.catch_ups.waiting.push_back((group, turn.progress_at));
+        self.ext
+            .catch_ups
+            .waiting
+            .push_back((group, turn.progress_at));
         self.start_turn(cx, conn)
     }
 
     /// Sends the request of the next channel, unless another channel has its turn.
     fn start_turn(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
-        let catch_ups = &mut self.catch_ups;
+        let catch_ups = &mut self.ext.catch_ups;
         let is_obsolete = |turn: &mut Turn| turn.group == LEFT && turn.answer.is_some();
         catch_ups.turn.take_if(is_obsolete);
         if catch_ups.turn.is_some() {
@@ -182,14 +201,14 @@ impl Link {
         let next = catch_ups
             .waiting
             .iter()
-            .position(|(group, _)| !self.outgoing_parts.waiting.contains(group))?;
+            .position(|(group, _)| !self.ext.outgoing_parts.waiting.contains(group))?;
         let (group, progress_at) = catch_ups.waiting.remove(next)?;
         let (sync, channel) = (self.channels.get_mut(&group)?, cx.channels.get(group)?);
         catch_ups.requests += 1;
         let purpose = Purpose::Link(conn, catch_ups.requests);
         // A peer always gets the window, so the archive must not pass over it.
         let oldest = channel.history.messages().map(|it| it.ts).min();
-        let start = sync.peer_start.into_iter().chain(oldest).min();
+        let start = sync.ext.peer_start.into_iter().chain(oldest).min();
         let keep = cx.local_retention(group);
         let fetch = Fetch {
             // The link does not know which messages of forgotten origins the other end has (S2.2).
@@ -229,7 +248,7 @@ impl Link {
         } else {
             turn.progress_at
         };
-        sync.source = match progress {
+        sync.ext.source = match progress {
             Progress::More => Source::Archive,
             Progress::End => Source::Window,
             Progress::Behind | Progress::Failed if lacking.is_empty() => Source::Window,
@@ -237,16 +256,16 @@ impl Link {
             Progress::Behind | Progress::Failed => Source::FailedArchive,
         };
         for (mark, is_guess) in lacking {
-            match sync.source {
+            match sync.ext.source {
                 Source::Archive | Source::FailedArchive => sync.add_loss(mark, is_guess),
                 // The archive knows better which numbers were messages.
                 Source::Window
-                    if is_guess || cx.deletions.find(&channel.name, mark.id()).is_some() => {}
+                    if is_guess || cx.ext.deletions.find(&channel.name, mark.id()).is_some() => {}
                 Source::Window => report(cx, group, mark, batch),
             }
         }
-        if sync.source == Source::Archive {
-            self.catch_ups.waiting.push_back((group, progress_at));
+        if sync.ext.source == Source::Archive {
+            self.ext.catch_ups.waiting.push_back((group, progress_at));
         }
         self.sent += sent;
         cx.out.stats.link_sent += sent;
@@ -301,7 +320,7 @@ fn write_answer(
             continue;
         }
         sync.record_peer_version(record.origin, record.seq);
-        let is_deleted = cx.deletions.find(&channel.name, record.id()).is_some(); // V3.1
+        let is_deleted = cx.ext.deletions.find(&channel.name, record.id()).is_some(); // V3.1
         match stub {
             _ if is_deleted => {}
             Some(_) => report(cx, group, Mark::of_entry(&record, Noticed::Earlier), batch),

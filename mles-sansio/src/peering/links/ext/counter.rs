@@ -3,12 +3,12 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::api::limits::AHEAD_MAX;
-use crate::api::{ConnId, Instant, NodeId, Violation};
 use crate::context::Context;
-use crate::context::clock::{DATE_PRECISION, LATEST, TOLERANCE};
+use crate::ext::clock::{DATE_PRECISION, LATEST, TOLERANCE};
 use crate::peering::links::Links;
 use crate::peering::links::link::{Control, Link};
+use crate::types::{ConnId, Instant, NodeId, Violation};
+use crate::wire::ext::Counter;
 use crate::wire::link_frame::LinkFrame;
 
 /// What the other end knows of this node.
@@ -42,24 +42,24 @@ impl SharedCounter {
 
     fn is_outdated(&self, cx: &Context) -> bool {
         let elapsed = cx.now.mono.micros_since(self.at);
-        cx.clock.counter() > self.counter + elapsed + TOLERANCE
+        cx.ext.clock.counter() > self.counter + elapsed + TOLERANCE
             || cx.now.unix.abs_diff(self.date + elapsed) > DATE_PRECISION
     }
 }
 
 impl Link {
-    /// The highest position that the link may carry now (F1.6).
     #[inline]
-    pub(crate) fn latest_position(&self, cx: &Context) -> u64 {
-        match self.counter {
-            Some(_) => LATEST - 1,
-            None => cx.now.unix.saturating_add(AHEAD_MAX),
-        }
+    pub(crate) fn ext_latest_position(&self) -> Option<u64> {
+        self.ext_shares_counter().then_some(LATEST - 1)
     }
 
     pub(crate) fn peer_clock(&self, cx: &Context) -> PeerClock {
         let elapsed = cx.now.mono.micros_since(self.clocks_read_at);
-        let waiting = cx.clock.counter().saturating_sub(self.latest_position(cx));
+        let waiting = cx
+            .ext
+            .clock
+            .counter()
+            .saturating_sub(self.latest_position(cx));
         PeerClock {
             node: self.node_id,
             lead: (self.peer_clock + elapsed).wrapping_sub(cx.now.unix) as i64,
@@ -72,18 +72,18 @@ impl Links {
     /// Tells every link's other end if the counter has jumped, or if the clock was set.
     pub(crate) fn share_counter(&mut self, cx: &Context) {
         for conn in Vec::from_iter(self.by_conn.keys().copied()) {
-            self.share_counter_on(cx, conn);
+            self.ext_share_counter_on(cx, conn);
         }
     }
 
-    pub(crate) fn share_counter_on(&mut self, cx: &Context, conn: ConnId) {
+    pub(crate) fn ext_share_counter_on(&mut self, cx: &Context, conn: ConnId) {
         if let Some(link) = self.by_conn.get_mut(&conn)
-            && let Some(shared) = link.counter
+            && let Some(shared) = link.ext.counter
             // A shared database can't keep a counter running, or tell when it has jumped.
             && (shared.is_outdated(cx) || link.node_id.is_backbone())
-            && !link.control_queue.contains(&Control::Counter)
+            && !link.control_queue.contains(&Control::Ext)
         {
-            link.queue_control(Control::Counter);
+            link.queue_control(Control::Ext);
             self.pending.insert(conn);
         }
     }
@@ -96,22 +96,22 @@ impl Links {
         ts: u64,
     ) -> Result<(), Violation> {
         let link = self.by_conn.get_mut(&conn);
-        let link = link.filter(|link| link.counter.is_some());
+        let link = link.filter(|link| link.ext.counter.is_some());
         let link = link.ok_or(Violation::LinkFrame)?;
 
         (link.peer_clock, link.clocks_read_at) = (ts, cx.now.mono);
-        cx.raise_counter(counter);
+        cx.ext_raise_counter(counter);
         Ok(())
     }
 }
 
 /// The frame that tells a link's other end the counter and the clock.
-pub(crate) fn counter_frame(cx: &Context, link: &mut Link) -> LinkFrame {
-    let counter = cx.clock.counter();
-    link.counter = Some(SharedCounter::new(cx, counter));
-    LinkFrame::Counter {
+pub(crate) fn ext_control_frame(cx: &Context, link: &mut Link) -> LinkFrame {
+    let counter = cx.ext.clock.counter();
+    link.ext.counter = Some(SharedCounter::new(cx, counter));
+    LinkFrame::Ext(Counter {
         uid: cx.node_id,
         counter,
         ts: cx.now.unix,
-    }
+    })
 }

@@ -3,14 +3,15 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use crate::api::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
-use crate::channel::{Mark, Noticed};
+use crate::channel::ext::{Mark, Noticed};
 use crate::context::Context;
-use crate::history::wire::HistoryFrame;
+use crate::ext::wire::history_frame::HistoryFrame;
 use crate::history::{IdRange, Loss, Output};
+use crate::peering::links::Links;
 use crate::peering::links::channel_sync::ChannelSync;
+use crate::peering::links::ext::Effect;
 use crate::peering::links::link::Link;
-use crate::peering::links::{Effect, Links};
+use crate::types::{ConnId, Entry, EntryId, Frame, GroupId, NodeId};
 
 /// The progress of the deletion log on a link whose ends both have `"history":1`.
 #[derive(Clone, Copy, Debug, Hash)]
@@ -27,9 +28,9 @@ pub(crate) struct DeletionSync {
 impl DeletionSync {
     pub(crate) fn new(cx: &Context) -> Self {
         Self {
-            digest: cx.deletions.digest(),
+            digest: cx.ext.deletions.digest(),
             is_digest_sent: false,
-            next: cx.deletions.next_number(),
+            next: cx.ext.deletions.next_number(),
             is_due: true,
         }
     }
@@ -39,9 +40,9 @@ impl DeletionSync {
         if !core::mem::replace(&mut self.is_digest_sent, true) {
             return Some(HistoryFrame::Digest(self.digest).compose(cx.node_id));
         }
-        let mut records = cx.deletions.since(self.next);
+        let mut records = cx.ext.deletions.since(self.next);
         let Some((number, deletion, _)) = records.find(|(.., from)| *from != Some(conn)) else {
-            (self.next, self.is_due) = (cx.deletions.next_number(), false);
+            (self.next, self.is_due) = (cx.ext.deletions.next_number(), false);
             return None;
         };
         self.next = number + 1;
@@ -51,11 +52,11 @@ impl DeletionSync {
 
 impl Link {
     /// Prepares a new channel's list of what this node cannot supply.
-    pub(crate) fn note_losses(&mut self, cx: &Context, group: GroupId) {
-        if self.deletions.is_some()
+    pub(crate) fn ext_note_losses(&mut self, cx: &Context, group: GroupId) {
+        if self.ext.deletions.is_some()
             && let Some((sync, channel)) = self.channels.get_mut(&group).zip(cx.channels.get(group))
         {
-            let losses = channel.losses_for_link(cx.node_id, cx.clock.counter());
+            let losses = channel.losses_for_link(cx.node_id, cx.ext.clock.counter());
             losses.for_each(|(mark, is_guess)| sync.add_loss(mark, is_guess));
         }
     }
@@ -68,7 +69,7 @@ impl Links {
         };
         match frame {
             HistoryFrame::Digest(digest) => {
-                let sync = link.deletions.as_mut();
+                let sync = link.ext.deletions.as_mut();
                 // V5.2
                 if let Some(sync) = sync.filter(|sync| sync.digest != digest) {
                     (sync.next, sync.is_due) = (0, true);
@@ -76,8 +77,7 @@ impl Links {
                 }
             }
             HistoryFrame::Deletion(deletion) => {
-                let effect = Effect::Deletion(conn, Box::new(deletion));
-                self.effects.push_back(effect);
+                self.add_effect(Effect::Deletion(conn, Box::new(deletion)));
             }
             HistoryFrame::Lost(_) if link.is_turning() => {}
             HistoryFrame::Lost(losses) => {
@@ -97,14 +97,14 @@ impl Links {
         let is_counted = channel.versions.contains(loss.origin, loss.seq, loss.ts);
         let is_accepted = loss.origin == cx.node_id || is_counted; // V5.3
         // This is decided before the next message is accepted, which may become a newer loss itself.
-        let mut known = channel.history.losses.own();
+        let mut known = channel.history.ext.losses.own();
         let known = known.find(|it| it.origin == loss.origin).map(|it| it.seq);
         if is_accepted || known == Some(loss.seq) {
             return None;
         }
         // V5.3: F1.6 holds back only the messages that are far ahead, and not their losses.
         if loss.ts > self.by_conn.get(&conn)?.latest_position(cx) {
-            loss.ts = loss.ts.min(cx.clock.counter());
+            loss.ts = loss.ts.min(cx.ext.clock.counter());
         }
         let previous = channel.versions.latest_ts(loss.origin);
         loss.ts = loss.ts.max(previous.unwrap_or(0));
@@ -113,8 +113,7 @@ impl Links {
             let mark = Mark::of(&loss, Noticed::Earlier);
             self.report_loss(cx, group, Some(conn), mark);
         } else {
-            let effect = Effect::Hole(conn, group, Box::new(loss));
-            self.effects.push_back(effect);
+            self.add_effect(Effect::Hole(conn, group, Box::new(loss)));
         }
         Some(())
     }
@@ -128,7 +127,11 @@ impl Links {
     ) -> Option<()> {
         let channel = cx.channels.get(group)?;
         let next = channel.versions.highest(origin)? + 1;
-        let deletion = || cx.deletions.find(&channel.name, EntryId::new(origin, next));
+        let deletion = || {
+            cx.ext
+                .deletions
+                .find(&channel.name, EntryId::new(origin, next))
+        };
         if seq <= next || deletion().is_some_and(|it| it.range.high + 1 >= seq) {
             return None;
         }
@@ -151,7 +154,7 @@ impl Links {
     /// The log has a new record.
     pub(crate) fn queue_deletions(&mut self) {
         for (conn, link) in &mut self.by_conn {
-            if let Some(sync) = &mut link.deletions {
+            if let Some(sync) = &mut link.ext.deletions {
                 sync.is_due = true;
                 self.pending.insert(*conn);
             }
@@ -182,7 +185,7 @@ pub(crate) fn lost_frame(cx: &Context, group: GroupId, marks: Vec<Mark>) -> Opti
 #[inline]
 pub(crate) fn locate_hole(cx: &mut Context, group: GroupId, entry: &Entry) {
     if let Some(channel) = cx.channels.get(group)
-        && channel.history.losses.reach(entry)
+        && channel.history.ext.losses.reach(entry)
         && entry.origin != cx.node_id
         && entry.seq > channel.versions.highest(entry.origin).unwrap_or(0) + 1
     {

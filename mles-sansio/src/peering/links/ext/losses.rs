@@ -2,10 +2,10 @@
 
 use alloc::vec::Vec;
 
-use crate::api::{EntryId, NodeId};
-use crate::channel::Mark;
+use crate::channel::ext::Mark;
 use crate::history::IdRange;
 use crate::peering::links::channel_sync::ChannelSync;
+use crate::types::{EntryId, NodeId};
 
 impl ChannelSync {
     /// Drops the retained entries of a range. Returns their cost.
@@ -20,7 +20,11 @@ impl ChannelSync {
 
     /// Notes messages that this node cannot send.
     pub(crate) fn add_loss(&mut self, mark: Mark, is_guess: bool) {
-        let known = self.losses.entry(mark.origin).or_insert((mark, is_guess));
+        let known = self
+            .ext
+            .losses
+            .entry(mark.origin)
+            .or_insert((mark, is_guess));
         if known.1 || !is_guess && known.0.seq < mark.seq {
             *known = (mark, is_guess);
         }
@@ -44,22 +48,25 @@ impl ChannelSync {
     /// Whether a noted loss is one that the other end wants from the archive (V5.7).
     pub(crate) fn has_loss_after_start(&self) -> bool {
         let is_wanted = |start, it: &Mark| it.ts >= start && self.lacks(it.origin, it.seq);
-        let mut marks = self.losses.values().map(|(mark, _)| mark);
-        self.peer_start
+        let mut marks = self.ext.losses.values().map(|(mark, _)| mark);
+        self.ext
+            .peer_start
             .is_some_and(|start| marks.any(|it| is_wanted(start, it)))
     }
 
     /// Removes all noted losses, and returns them with their flags.
     pub(crate) fn take_noted_losses(&mut self) -> Vec<(Mark, bool)> {
-        core::mem::take(&mut self.losses).into_values().collect()
+        core::mem::take(&mut self.ext.losses)
+            .into_values()
+            .collect()
     }
 
     /// The noted losses that the other end lacks.
     pub(crate) fn take_losses(&mut self) -> Vec<Mark> {
-        if self.losses.is_empty() {
+        if self.ext.losses.is_empty() {
             return Vec::new();
         }
-        let losses = core::mem::take(&mut self.losses).into_values();
+        let losses = core::mem::take(&mut self.ext.losses).into_values();
         let lacking =
             losses.filter(
                 |(mark, is_guess)| match self.peer_versions.get(&mark.origin) {

@@ -8,16 +8,17 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::access::{Channels, ReservedName};
-use crate::api::{ConnId, GroupId, Instant, Name, Violation, micros};
 use crate::channel::Channel;
 use crate::context::Context;
+use crate::ext::wire::prefix_frame::{PrefixFrame, Prefixes};
 use crate::feed::NamesState;
 use crate::history::Retention;
+use crate::peering::links::Links;
 use crate::peering::links::channel_sync::SyncState;
+use crate::peering::links::ext::Effect;
 use crate::peering::links::outgoing::Batch;
 use crate::peering::links::recheck::Recheck;
-use crate::peering::links::{Effect, Links};
-use crate::wire::prefix_frame::{PrefixFrame, Prefixes};
+use crate::types::{ConnId, GroupId, Instant, Name, Violation, micros};
 
 /// Limit on the channels that are examined for one batch.
 const BATCH_CHANNELS: usize = 256;
@@ -77,7 +78,7 @@ impl Links {
         let Some(upstream) = self.upstream_link() else {
             return NamesState::Complete;
         };
-        match upstream.names.as_ref().map(|it| &it.asking) {
+        match upstream.ext.names.as_ref().map(|it| &it.asking) {
             Some(it) if it.is_due || it.is_unanswered || !it.awaited.is_empty() => {
                 NamesState::Pending
             }
@@ -87,7 +88,7 @@ impl Links {
     }
 
     fn asking(&mut self) -> Option<&mut Asking> {
-        Some(&mut self.upstream_mut()?.1.names.as_mut()?.asking)
+        Some(&mut self.upstream_mut()?.1.ext.names.as_mut()?.asking)
     }
 
     fn queue_want(&mut self) {
@@ -98,9 +99,9 @@ impl Links {
     }
 
     /// Asks the upstream again, because its answer may have changed.
-    pub(crate) fn repeat_want(&mut self, cx: &mut Context) {
-        self.update_prefixes(cx);
-        if !self.prefixes.is_empty() {
+    pub(crate) fn ext_repeat_want(&mut self, cx: &mut Context) {
+        self.ext_update_prefixes(cx);
+        if !self.ext.prefixes.is_empty() {
             self.queue_want();
         }
     }
@@ -108,16 +109,16 @@ impl Links {
     /// A feed or a node below needs the channels of a prefix.
     pub(crate) fn request_names(&mut self, cx: &mut Context) {
         match self.names_state() {
-            NamesState::Incomplete => self.repeat_want(cx),
-            NamesState::Complete | NamesState::Pending => self.update_prefixes(cx),
+            NamesState::Incomplete => self.ext_repeat_want(cx),
+            NamesState::Complete | NamesState::Pending => self.ext_update_prefixes(cx),
         }
     }
 
     /// Call it when the observers, the links or their prefixes may have changed.
-    pub(crate) fn update_prefixes(&mut self, cx: &mut Context) {
-        let links = self.by_conn.values().filter_map(|it| it.names.as_ref());
+    pub(crate) fn ext_update_prefixes(&mut self, cx: &mut Context) {
+        let links = self.by_conn.values().filter_map(|it| it.ext.names.as_ref());
         let mut all = Vec::from_iter(links.flat_map(|it| it.answering.prefixes.iter()));
-        self.is_asked_for_names = !all.is_empty();
+        self.ext.is_asked_for_names = !all.is_empty();
         all.extend(cx.channels.observed_prefixes());
         // G2.10: no other server sees all messages of a shared database.
         let has_database = self
@@ -127,13 +128,13 @@ impl Links {
             .config
             .retentions()
             .into_iter()
-            .filter(|it| (has_database || cx.archive.is_replica) && !it.is_remote()); // V9.9
+            .filter(|it| (has_database || cx.ext.archive.is_replica) && !it.is_remote()); // V9.9
         let kept = retentions.flat_map(|it| it.iter());
         let kept = kept.filter(|(_, retention)| *retention != Retention::Off);
         all.extend(kept.map(|(Channels::One(start) | Channels::Prefix(start), _)| start));
         let prefixes = Prefixes::new(all.into_iter().cloned());
-        if prefixes != self.prefixes {
-            let former = core::mem::replace(&mut self.prefixes, prefixes);
+        if prefixes != self.ext.prefixes {
+            let former = core::mem::replace(&mut self.ext.prefixes, prefixes);
             self.release_unmatched(cx, &former);
             self.queue_want(); // Z5.2
         }
@@ -142,12 +143,12 @@ impl Links {
 
     /// The channels of a prefix that is no longer needed stay joined for a while (C1.2).
     fn release_unmatched(&mut self, cx: &mut Context, former: &Prefixes) {
-        if former.iter().all(|it| self.prefixes.matches(it)) {
+        if former.iter().all(|it| self.ext.prefixes.matches(it)) {
             return;
         }
         let joined = self.upstream_link().into_iter();
         let joined = joined.flat_map(|link| link.channels.keys().copied());
-        let is_released = |name: &str| former.matches(name) && !self.prefixes.matches(name);
+        let is_released = |name: &str| former.matches(name) && !self.ext.prefixes.matches(name);
         let released =
             joined.filter(|it| cx.channels.get(*it).is_some_and(|it| is_released(&it.name)));
         for group in Vec::from_iter(released) {
@@ -156,17 +157,17 @@ impl Links {
     }
 
     /// If a prefix keeps a channel joined: the time at which its history expires (Z5.5).
-    pub(crate) fn matched_until(
+    pub(crate) fn ext_matched_until(
         &self,
         cx: &Context,
         group: GroupId,
         channel: &Channel,
     ) -> Option<Instant> {
         let is_evicted = channel.history.is_empty() && cx.config.history_limit > 0;
-        if is_evicted || !self.prefixes.matches(&channel.name) {
+        if is_evicted || !self.ext.prefixes.matches(&channel.name) {
             return None;
         }
-        self.upstream_link()?.names.as_ref()?;
+        self.upstream_link()?.ext.names.as_ref()?;
         // A kept channel does not depend on a prefix (V5.5).
         if ReservedName::of(&channel.name).is_some() || cx.local_retention(group).is_some() {
             return None;
@@ -174,7 +175,7 @@ impl Links {
         let expiry = micros(cx.config.history_expiry);
         let expires = channel.expires_from().saturating_add(expiry);
         let left = expires
-            .checked_sub(cx.clock.counter())
+            .checked_sub(cx.ext.clock.counter())
             .filter(|it| *it > 0)?; // Z5.5
         Some(cx.now.mono + Duration::from_micros(left))
     }
@@ -186,8 +187,8 @@ impl Links {
             return;
         };
         for (conn, link) in &mut self.by_conn {
-            if let Some(answering) = link.names.as_mut().map(|it| &mut it.answering)
-                && is_named(cx, link.repair.is_some(), &answering.prefixes, channel)
+            if let Some(answering) = link.ext.names.as_mut().map(|it| &mut it.answering)
+                && is_named(cx, link.ext.repair.is_some(), &answering.prefixes, channel)
                 && !link.channels.contains_key(&group)
                 && answering.news.len() < cx.config.peering.channels
             {
@@ -205,7 +206,7 @@ impl Links {
     ) -> Result<(), Violation> {
         let is_upstream = self.upstream == Some(conn);
         let link = self.by_conn.get_mut(&conn).filter(|it| !it.is_turning()); // G1.4
-        let Some(names) = link.and_then(|it| it.names.as_mut()) else {
+        let Some(names) = link.and_then(|it| it.ext.names.as_mut()) else {
             return Ok(());
         };
         match (frame, is_upstream) {
@@ -232,17 +233,17 @@ impl Links {
     }
 
     fn join_found(&mut self, cx: &mut Context, name: &Name) {
-        let follows_all = cx.archive.is_replica
+        let follows_all = cx.ext.archive.is_replica
             || self
                 .upstream_link()
-                .is_some_and(|link| link.repair.is_none());
+                .is_some_and(|link| link.ext.repair.is_none());
         let retentions = cx
             .config
             .retentions()
             .filter(|it| follows_all && !it.is_remote());
         let is_kept = || retentions.is_some_and(|it| it.kept(name).is_some());
         // Only an archive needs private channels.
-        if !self.prefixes.matches(name) || ReservedName::of(name).is_some() && !is_kept() {
+        if !self.ext.prefixes.matches(name) || ReservedName::of(name).is_some() && !is_kept() {
             return;
         }
         if cx.channels.id(name).is_none() && cx.channels.is_full(&cx.config) {
@@ -259,7 +260,7 @@ impl Links {
         self.rechecks.add(until, Recheck::Channel(group));
         let sync = self.upstream_link().and_then(|it| it.channels.get(&group));
         if sync.is_some_and(|it| matches!(it.state, SyncState::Refused { .. })) {
-            self.note_refusal(name);
+            self.ext_note_refusal(name);
         }
         let is_synced = self.is_synced(group);
         if let Some(asking) = self.asking().filter(|it| it.is_unanswered && !is_synced) {
@@ -268,15 +269,15 @@ impl Links {
     }
 
     /// A channel has the upstream's history, or will not get it.
-    pub(crate) fn stop_awaiting(&mut self, group: GroupId) {
+    pub(crate) fn ext_stop_awaiting(&mut self, group: GroupId) {
         if self.asking().is_some_and(|it| it.awaited.remove(&group)) {
             self.settle_names();
         }
     }
 
     /// The upstream has refused a channel, so a prefix that matches it is incomplete.
-    pub(crate) fn note_refusal(&mut self, name: &str) {
-        let is_matched = self.prefixes.matches(name);
+    pub(crate) fn ext_note_refusal(&mut self, name: &str) {
+        let is_matched = self.ext.prefixes.matches(name);
         if let Some(asking) = self.asking() {
             asking.is_incomplete |= is_matched;
         }
@@ -285,12 +286,12 @@ impl Links {
     /// Ends the wait of feeds and of the nodes below, unless the upstream's answer is pending.
     fn settle_names(&mut self) {
         let state = self.names_state();
-        if state == NamesState::Pending || self.prefixes.is_empty() {
+        if state == NamesState::Pending || self.ext.prefixes.is_empty() {
             return;
         }
-        self.effects.push_back(Effect::NamesSettled);
+        self.add_effect(Effect::NamesSettled);
         for (conn, link) in &mut self.by_conn {
-            let answer = link.names.as_mut().map(|it| &mut it.answering.answer);
+            let answer = link.ext.names.as_mut().map(|it| &mut it.answering.answer);
             if let Some(answer) = answer.filter(|it| **it == Answer::Waiting) {
                 let complete = state == NamesState::Complete; // Z5.3
                 *answer = Answer::Ready { complete };
@@ -302,9 +303,9 @@ impl Links {
     /// Adds a `want`, or the next part of an answer.
     pub(super) fn write_names(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
         let link = self.by_conn.get_mut(&conn);
-        let repairs = link.as_ref().is_some_and(|link| link.repair.is_some());
+        let repairs = link.as_ref().is_some_and(|link| link.ext.repair.is_some());
         let Some(sync) = link
-            .and_then(|it| it.names.as_mut())
+            .and_then(|it| it.ext.names.as_mut())
             .filter(|it| it.has_work())
         else {
             return;
@@ -313,7 +314,7 @@ impl Links {
         if asking.is_due && !asking.is_unanswered {
             (asking.is_due, asking.is_unanswered) = (false, true);
             asking.is_incomplete = false;
-            return batch.put(PrefixFrame::Want(self.prefixes.clone()).compose(cx.node_id));
+            return batch.put(PrefixFrame::Want(self.ext.prefixes.clone()).compose(cx.node_id));
         }
         let news = core::iter::from_fn(|| answering.news.pop_first()).take(BATCH_CHANNELS);
         let news = news.filter_map(|group| cx.channels.get(group));

@@ -5,24 +5,24 @@ use alloc::vec::Vec;
 use super::history::lost_frame;
 use super::names::NameSync;
 use super::parts::OutgoingParts;
-use crate::api::{ConnId, GroupId, Name, Record};
-use crate::channel::Mark;
+use crate::channel::ext::Mark;
 use crate::context::Context;
 use crate::peering::links::Links;
 use crate::peering::links::link::Link;
 use crate::peering::links::outgoing::Batch;
+use crate::types::{ConnId, GroupId, Name, Record};
 
 impl Links {
     /// Adds the frames that precede those of channels.
     #[inline]
-    pub(crate) fn write_deletions_and_names(
+    pub(crate) fn ext_write_deletions_and_names(
         &mut self,
         cx: &Context,
         conn: ConnId,
         batch: &mut Batch,
     ) {
         let link = self.by_conn.get_mut(&conn);
-        if let Some(sync) = link.and_then(|link| link.deletions.as_mut()) {
+        if let Some(sync) = link.and_then(|link| link.ext.deletions.as_mut()) {
             // V5.2: no frame of a channel overtakes these, because they fill the batch.
             while sync.is_due
                 && !batch.is_full()
@@ -38,33 +38,21 @@ impl Links {
 
     /// Adds the frames that follow those of channels.
     #[inline]
-    pub(crate) fn write_repair_and_part(&mut self, cx: &Context, conn: ConnId, batch: &mut Batch) {
+    pub(crate) fn ext_write_repair_and_part(
+        &mut self,
+        cx: &Context,
+        conn: ConnId,
+        batch: &mut Batch,
+    ) {
         self.write_repair(cx, conn, batch);
         if let Some(link) = self.by_conn.get_mut(&conn) {
             link.write_part(cx, batch);
         }
     }
 
-    /// The name of a channel that may write now. Otherwise the channel continues after the last part.
-    #[inline]
-    pub(crate) fn name_unless_held(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        group: GroupId,
-    ) -> Option<Name> {
-        let name = &cx.channels.get(group)?.name;
-        let link = self.by_conn.get_mut(&conn)?;
-        if link.outgoing_parts.holds(cx, name) {
-            link.await_transfer(cx, conn, group);
-            return None;
-        }
-        Some(name.clone())
-    }
-
     /// Holds back the frames of a channel, which begin at `start`, if they contain a large payload.
     #[inline]
-    pub(crate) fn hold_large_payload(
+    pub(crate) fn ext_hold_large_payload(
         &mut self,
         cx: &Context,
         conn: ConnId,
@@ -73,18 +61,22 @@ impl Links {
         start: usize,
     ) {
         if let Some(link) = self.by_conn.get_mut(&conn) {
-            link.outgoing_parts.divert(cx, channel, batch, start);
+            link.ext.outgoing_parts.divert(cx, channel, batch, start);
         }
     }
 }
 
 impl Link {
     #[inline]
-    pub(crate) fn has_extension_work(&self) -> bool {
-        self.deletions.is_some_and(|sync| sync.is_due)
-            || self.names.as_ref().is_some_and(NameSync::has_work)
-            || self.outgoing_parts.is_busy()
-            || self.repair.as_ref().is_some_and(|repair| repair.has_work)
+    pub(crate) fn ext_has_work(&self) -> bool {
+        self.ext.deletions.is_some_and(|sync| sync.is_due)
+            || self.ext.names.as_ref().is_some_and(NameSync::has_work)
+            || self.ext.outgoing_parts.is_busy()
+            || self
+                .ext
+                .repair
+                .as_ref()
+                .is_some_and(|repair| repair.has_work)
     }
 }
 

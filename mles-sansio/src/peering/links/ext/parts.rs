@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::api::{Frame, GroupId, Kind, Name, Record, Violation};
 use crate::context::Context;
+use crate::ext::wire::repair_frame::RepairFrame;
 use crate::peering::links::link::Link;
 use crate::peering::links::outgoing::Batch;
-use crate::wire::repair_frame::RepairFrame;
+use crate::types::{Frame, GroupId, Kind, Name, Record, Violation};
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct OutgoingParts {
@@ -71,7 +71,7 @@ impl OutgoingParts {
 
     /// Holds back the frames of a channel, which begin at `start`, if they contain a large payload.
     pub(super) fn divert(&mut self, cx: &Context, channel: &Name, batch: &mut Batch, start: usize) {
-        let Some(index) = batch.largest_payload.take() else {
+        let Some(index) = batch.ext.take() else {
             return;
         };
         if self.is_busy() || !self.is_large(&batch.frames[index]) {
@@ -93,7 +93,7 @@ impl OutgoingParts {
 impl Link {
     /// Adds the next part. The frames that were held back follow the last one.
     pub(super) fn write_part(&mut self, cx: &Context, batch: &mut Batch) {
-        let parts = &mut self.outgoing_parts;
+        let parts = &mut self.ext.outgoing_parts;
         let Some((transfer, part_size)) = parts.transfer.as_mut().zip(parts.size) else {
             return;
         };
@@ -113,14 +113,14 @@ impl Link {
         waiting
             .into_iter()
             .for_each(|group| self.queue_channel(group));
-        if let Some(repair) = &mut self.repair {
+        if let Some(repair) = &mut self.ext.repair {
             repair.has_work = true;
         }
     }
 
     /// Adds the rest of the transfer, because a turn must not overtake the frames of a channel.
-    pub(crate) fn write_all_parts(&mut self, cx: &Context, batch: &mut Batch) {
-        while self.outgoing_parts.is_busy() {
+    pub(crate) fn ext_write_all_parts(&mut self, cx: &Context, batch: &mut Batch) {
+        while self.ext.outgoing_parts.is_busy() {
             self.write_part(cx, batch);
         }
     }

@@ -1,9 +1,9 @@
 //! Pauses a link that brings more than the archive can store (spec: V5.8).
 
-use crate::api::{ConnId, GroupId};
 use crate::context::Context;
 use crate::history::{Backlog, Output};
 use crate::peering::links::Links;
+use crate::types::{ConnId, GroupId};
 
 /// Bytes that a link may still bring while the backlog is high. A pause delays all its channels, so
 /// this is much more than a session gets.
@@ -38,12 +38,12 @@ impl Pause {
 
 impl Links {
     pub(crate) fn set_backlog(&mut self, cx: &mut Context, backlog: Backlog) {
-        self.backlog = backlog;
+        self.ext.backlog = backlog;
         if backlog != Backlog::Low {
             return;
         }
         for (conn, link) in &mut self.by_conn {
-            if core::mem::take(&mut link.pause).is_active {
+            if core::mem::take(&mut link.ext.pause).is_active {
                 link.last_heard = cx.now.mono;
                 cx.emit_history(Output::Unpause(*conn));
             }

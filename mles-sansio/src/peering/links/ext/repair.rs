@@ -6,15 +6,16 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::mem::discriminant;
 
-use crate::api::{ConnId, GroupId, Instant, Name, NodeId, Record, Violation};
 use crate::context::Context;
+use crate::ext::wire::repair_frame::{Answer, RepairFrame};
 use crate::history::repair::Query;
 use crate::history::{Fetch, FetchId, Fetched, Merge, Output, Purpose, RepairStatus, Retention};
-use crate::peering::links::channel_sync::{ChannelSync, Source, SyncState};
+use crate::peering::links::Links;
+use crate::peering::links::channel_sync::{ChannelSync, SyncState};
+use crate::peering::links::ext::{Effect, Source};
 use crate::peering::links::outgoing::Batch;
 use crate::peering::links::recheck::Recheck;
-use crate::peering::links::{Effect, Links};
-use crate::wire::repair_frame::{Answer, RepairFrame};
+use crate::types::{ConnId, GroupId, Instant, Name, NodeId, Record, Violation};
 
 mod asker;
 mod changes;
@@ -105,7 +106,7 @@ impl Links {
             Some(RepairStatus {
                 source: link.source,
                 is_upstream: self.upstream == Some(*conn),
-                ..link.repair.as_ref()?.asker.rounds.status
+                ..link.ext.repair.as_ref()?.asker.rounds.status
             })
         })
     }
@@ -122,10 +123,11 @@ impl Links {
         let is_same = |peer: &FormerPeer| {
             peer.rounds.status.node == node && peer.changes.is_some() == protects
         };
-        let known = self.former_peers.0.iter().position(is_same);
+        let known = self.ext.former_peers.0.iter().position(is_same);
         if protects && known.is_none() {
             // A peer has probably restarted, and its former id will never return.
-            self.former_peers
+            self.ext
+                .former_peers
                 .changes()
                 .for_each(|changes| changes.forget(cx.now));
         }
@@ -133,13 +135,13 @@ impl Links {
             mut rounds,
             changes,
         } = known
-            .and_then(|index| self.former_peers.0.remove(index))
+            .and_then(|index| self.ext.former_peers.0.remove(index))
             .unwrap_or_else(|| FormerPeer {
                 rounds: Rounds::new(node, cx.now.mono, protects),
                 changes: protects.then(Changes::default),
             });
         rounds.resume(cx.now.mono);
-        self.rechecks.add(cx.now.mono, Recheck::RepairRound);
+        self.rechecks.add(cx.now.mono, Recheck::Ext);
         Box::new(Repair {
             asker: Asker::new(rounds),
             supplier: Supplier {
@@ -156,15 +158,15 @@ impl Links {
     }
 
     pub(crate) fn close_repair(&mut self, cx: &Context, repair: Repair) {
-        self.former_peers.0.push_front(FormerPeer {
+        self.ext.former_peers.0.push_front(FormerPeer {
             rounds: repair.asker.rounds,
             changes: repair.supplier.changes,
         });
-        self.former_peers.0.truncate(cx.config.peering.links);
+        self.ext.former_peers.0.truncate(cx.config.peering.links);
     }
 
     fn repair_mut(&mut self, conn: ConnId) -> Option<&mut Repair> {
-        self.by_conn.get_mut(&conn)?.repair.as_deref_mut()
+        self.by_conn.get_mut(&conn)?.ext.repair.as_deref_mut()
     }
 
     /// Does what has become possible on a link.
@@ -172,15 +174,16 @@ impl Links {
         let Some(repair) = self
             .by_conn
             .get_mut(&conn)
-            .and_then(|link| link.repair.as_mut())
+            .and_then(|link| link.ext.repair.as_mut())
         else {
             return;
         };
         if let Some(copies) = repair.asker.take_copies(cx) {
-            self.effects.push_back(Effect::Copies(conn, copies));
+            self.effects
+                .push_back(crate::peering::Effect::Ext(Effect::Copies(conn, copies)));
         }
         if let Some(due) = repair.asker.proceed(cx, conn) {
-            self.rechecks.add(due, Recheck::RepairRound);
+            self.rechecks.add(due, Recheck::Ext);
         }
         if let Some(findings) = &mut repair.asker.rounds.findings {
             repair.reports.is_due |= core::mem::take(&mut findings.has_news);
@@ -193,7 +196,7 @@ impl Links {
         }
     }
 
-    pub(crate) fn continue_repairs(&mut self, cx: &mut Context) {
+    pub(crate) fn ext_continue_repairs(&mut self, cx: &mut Context) {
         for conn in Vec::from_iter(self.by_conn.keys().copied()) {
             self.continue_repair(cx, conn);
         }
@@ -207,14 +210,19 @@ impl Links {
         let linked = self
             .by_conn
             .values_mut()
-            .filter_map(|link| Some(&mut link.repair.as_mut()?.asker.rounds));
-        let former = self.former_peers.0.iter_mut().map(|peer| &mut peer.rounds);
+            .filter_map(|link| Some(&mut link.ext.repair.as_mut()?.asker.rounds));
+        let former = self
+            .ext
+            .former_peers
+            .0
+            .iter_mut()
+            .map(|peer| &mut peer.rounds);
         for rounds in linked.chain(former) {
             match channel {
                 Some(name) => rounds.add(name.clone(), cx.now.mono, cx.config.peering.channels),
                 None => rounds.add_all_with_offers(cx.now.mono),
             }
-            self.rechecks.add(cx.now.mono, Recheck::RepairRound);
+            self.rechecks.add(cx.now.mono, Recheck::Ext);
         }
     }
 
@@ -236,7 +244,7 @@ impl Links {
         if let Some(repair) = self.repair_mut(conn) {
             repair.asker.rounds.repeat(cx.now.mono);
             repair.supplier.offered.clear();
-            self.rechecks.add(cx.now.mono, Recheck::RepairRound);
+            self.rechecks.add(cx.now.mono, Recheck::Ext);
         }
     }
 
@@ -249,7 +257,7 @@ impl Links {
         select: impl Fn(ConnId, Option<&ChannelSync>) -> bool,
     ) {
         for (conn, link) in &mut self.by_conn {
-            if let Some(repair) = &mut link.repair
+            if let Some(repair) = &mut link.ext.repair
                 && select(*conn, group.and_then(|group| link.channels.get(&group)))
                 && kept(cx, name).is_some()
             {
@@ -271,7 +279,7 @@ impl Links {
         record: &Record,
         from: Option<ConnId>,
     ) {
-        if self.by_conn.is_empty() && self.former_peers.0.is_empty() {
+        if self.by_conn.is_empty() && self.ext.former_peers.0.is_empty() {
             return;
         }
         self.record_entry(cx, name, record);
@@ -295,7 +303,7 @@ impl Links {
     }
 
     /// The other end of a link may lack messages of a channel that the link will not carry.
-    pub(crate) fn offer_on(&mut self, cx: &Context, conn: ConnId, name: &Name) {
+    pub(crate) fn ext_offer_on(&mut self, cx: &Context, conn: ConnId, name: &Name) {
         self.offer(cx, name, None, |link, _| link == conn);
         // An answer may have waited for the channel.
         self.wake_repair(conn);
@@ -307,7 +315,7 @@ impl Links {
     }
 
     /// A peer that joins a channel starts to archive it, so it no longer declines offers.
-    pub(crate) fn forget_offer(&mut self, conn: ConnId, name: &Name) {
+    pub(crate) fn ext_forget_offer(&mut self, conn: ConnId, name: &Name) {
         if let Some(repair) = self.repair_mut(conn) {
             repair.supplier.offered.remove(name);
         }
@@ -327,21 +335,24 @@ impl Links {
         frame: RepairFrame,
     ) -> Result<(), Violation> {
         let link = self.by_conn.get_mut(&conn).ok_or(Violation::LinkFrame)?;
-        let repair = link.repair.as_deref_mut().ok_or(Violation::LinkFrame)?;
+        let repair = link.ext.repair.as_deref_mut().ok_or(Violation::LinkFrame)?;
         let protects = repair.protects();
         let Repair {
             asker, supplier, ..
         } = repair;
         match frame {
             RepairFrame::Report(report) => {
-                if report.profile.is_closed && cx.archive.is_replica && self.upstream == Some(conn)
+                if report.profile.is_closed
+                    && cx.ext.archive.is_replica
+                    && self.upstream == Some(conn)
                 {
-                    self.effects.push_back(Effect::UpstreamClosed);
+                    self.effects
+                        .push_back(crate::peering::Effect::Ext(Effect::UpstreamClosed));
                 }
                 repair.handle_report(cx, report)?;
             }
-            RepairFrame::Part { size } if protects => link.incoming_parts.announce(cx, size)?,
-            RepairFrame::Assemble if protects => link.incoming_parts.assemble()?,
+            RepairFrame::Part { size } if protects => link.ext.incoming_parts.announce(cx, size)?,
+            RepairFrame::Assemble if protects => link.ext.incoming_parts.assemble()?,
             RepairFrame::Part { .. } | RepairFrame::Assemble => return Err(Violation::LinkFrame), // V10.1
             RepairFrame::Offer(names) => {
                 for name in names.into_iter().filter(|name| kept(cx, name).is_some()) {
@@ -372,7 +383,7 @@ impl Links {
         Ok(())
     }
 
-    pub(crate) fn handle_copy(
+    pub(crate) fn ext_handle_copy(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
@@ -393,7 +404,7 @@ impl Links {
         conn: ConnId,
         fetched: Fetched,
     ) {
-        let takes_all = cx.archive.is_replica || self.upstream != Some(conn); // V9.3
+        let takes_all = cx.ext.archive.is_replica || self.upstream != Some(conn); // V9.3
         let takes = |name: &str| {
             takes_all
                 || cx
@@ -427,7 +438,7 @@ impl Links {
         let Some(link) = self.by_conn.get_mut(&conn) else {
             return;
         };
-        let Some(repair) = link.repair.as_deref_mut() else {
+        let Some(repair) = link.ext.repair.as_deref_mut() else {
             return;
         };
         repair.write_report(cx, batch);
@@ -447,7 +458,7 @@ impl Links {
                 .channels
                 .id(channel)
                 .and_then(|group| link.channels.get(&group));
-            let parts = &mut link.outgoing_parts;
+            let parts = &mut link.ext.outgoing_parts;
             let is_busy = link.scan.is_some()
                 || parts.holds(cx, channel)
                 || supplier
@@ -455,7 +466,7 @@ impl Links {
                     .iter()
                     .any(|copy| parts.delays(&copy.record))
                 || !link.ready_channels.is_empty()
-                || link.deletions.is_some_and(|sync| sync.is_due);
+                || link.ext.deletions.is_some_and(|sync| sync.is_due);
             // V9.13: a copy must not overtake the delivery of the same message.
             if !is_busy && sync.is_none_or(ChannelSync::is_up_to_date) {
                 let start = batch.frames.len();
@@ -473,7 +484,9 @@ impl ChannelSync {
             SyncState::JoinPending
             | SyncState::AwaitJoinReply
             | SyncState::Serving { owed: 1.., .. } => false,
-            SyncState::Joined { .. } | SyncState::Serving { .. } => self.source != Source::Archive,
+            SyncState::Joined { .. } | SyncState::Serving { .. } => {
+                self.ext.source != Source::Archive
+            }
             SyncState::Refused { .. } => true,
         }
     }
@@ -485,9 +498,9 @@ pub(crate) fn kept(cx: &Context, channel: &str) -> Option<Retention> {
 
 /// Passes a query to the own archive.
 fn request(cx: &mut Context, conn: ConnId, channel: &Name, query: Query) -> FetchId {
-    cx.archive.repair_requests += 1;
+    cx.ext.archive.repair_requests += 1;
     let mut fetch = Fetch::with_purpose(
-        Purpose::Repair(conn, cx.archive.repair_requests),
+        Purpose::Repair(conn, cx.ext.archive.repair_requests),
         channel.clone(),
     );
     fetch.expired_before = cx.expired_before(kept(cx, channel));

@@ -6,8 +6,8 @@
 
 use alloc::collections::BTreeMap;
 
-use crate::api::GroupId;
 use crate::session::Session;
+use crate::types::GroupId;
 
 /// Limit on the cost of a small batch. A session whose socket is full takes more memory than this.
 pub(super) const SMALL_BATCH: u64 = 16 << 10;

@@ -4,13 +4,14 @@ use alloc::vec::Vec;
 
 use super::CatchUp;
 use crate::access::Sight;
-use crate::api::Frame;
-use crate::channel::{Channel, Form};
+use crate::channel::Channel;
+use crate::channel::ext::Form;
 use crate::context::Context;
+use crate::envelope;
+use crate::ext::wire::replay::{self, GAP_NOTICE};
 use crate::history::{Archived, Fetched};
 use crate::session::Session;
-use crate::wire::envelope;
-use crate::wire::replay::{self, GAP_NOTICE};
+use crate::types::Frame;
 
 impl CatchUp {
     /// The window may still contain messages that a full archive has dropped, even during the catch-up. They precede the
@@ -33,6 +34,7 @@ impl CatchUp {
             let losses = || {
                 channel
                     .history
+                    .ext
                     .losses
                     .iter()
                     .filter(|mark| mark.origin == record.origin)
@@ -72,8 +74,8 @@ impl CatchUp {
         let channel = cx.channels.get(session.group).map_or("", |it| &it.name);
         let sight = plan.key_floor.sight(it.original); // V11.3
         let form = match (plan.form(record, session, cx.node_id), it.stub) {
-            _ if cx.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
-            (Form::Entry | Form::Stub(_), _) if it.is_repeat => Form::Omitted,       // V7.6
+            _ if cx.ext.deletions.find(channel, record.id()).is_some() => Form::Omitted, // V3.1
+            (Form::Entry | Form::Stub(_), _) if it.is_repeat => Form::Omitted,           // V7.6
             (Form::Entry | Form::Stub(_), _) if sight == Sight::Hidden => Form::Omitted,
             (Form::Entry, Some(stub)) => Form::Stub(stub),
             (form, _) => form,
@@ -88,12 +90,12 @@ impl CatchUp {
             Form::Receipt(_) | Form::Omitted => false,
         };
         // Over HTTP, each line after a hole is marked. Other clients are told once.
-        if (it.follows_hole || is_unavailable) && (!self.has_gap || session.is_watcher) {
+        if (it.follows_hole || is_unavailable) && (!self.has_gap || session.ext.is_watcher) {
             self.report_gap(session, frames);
         }
         frames.extend(match form {
             _ if is_unavailable => None,
-            Form::Entry if session.numbering.is_none() => Some(record.frame.clone()),
+            Form::Entry if session.ext.numbering.is_none() => Some(record.frame.clone()),
             Form::Entry => Some(envelope::entry(record)),
             Form::Receipt(number) => Some(envelope::receipt(record, number)),
             Form::Stub(stub) => Some(replay::stub(record, stub)),

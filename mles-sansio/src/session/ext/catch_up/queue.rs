@@ -3,7 +3,7 @@
 use alloc::collections::{BTreeMap, VecDeque};
 
 use super::budget::{Account, Budget};
-use crate::api::ConnId;
+use crate::types::ConnId;
 
 #[derive(Clone, Debug, Default, Hash)]
 pub(super) struct Queue {
@@ -92,7 +92,7 @@ impl Queue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::GroupId;
+    use crate::types::GroupId;
 
     #[test]
     fn a_session_that_waits_for_room_does_not_delay_others_of_its_channel() {

@@ -7,11 +7,11 @@ use alloc::boxed::Box;
 use core::time::Duration;
 
 use super::budget::{Account, SMALL_BATCH};
-use super::{CatchUp, FETCH_TIMEOUT, Stage};
-use crate::api::{ConnId, Instant};
+use super::{CatchUp, CatchUps, FETCH_TIMEOUT, Stage};
 use crate::context::{Awaited, Context, Deadline};
 use crate::history::{self, FETCH_BYTES};
 use crate::session::{DeliveryState, Sessions};
+use crate::types::{ConnId, Instant};
 
 /// Time for which a session keeps the room that it has waited for. A fast reader so does not queue
 /// behind slow ones for each of its messages.
@@ -34,21 +34,18 @@ impl Sessions {
     /// Starts the fetches of waiting sessions, as far as the limits allow.
     #[inline]
     pub(crate) fn start_fetches(&mut self, cx: &mut Context) {
-        while self.catch_ups.may_fetch()
-            && let Some((conn, room)) = self.catch_ups.queue.pop(&self.catch_ups.budget)
+        while self.ext.catch_ups.may_fetch()
+            && let Some((conn, room)) = self.ext.catch_ups.queue.pop(&self.ext.catch_ups.budget)
         {
             self.start_fetch(cx, conn, room);
         }
     }
 
-    pub(crate) fn limit_catch_ups(&mut self, bytes: u64) {
-        self.catch_ups.budget.limit = bytes.max(1);
-    }
-
     /// `room` is what the session has waited for.
     fn start_fetch(&mut self, cx: &mut Context, conn: ConnId, room: Option<u64>) -> Option<()> {
         let account = Account::of(self.session(conn)?);
-        let bytes = room.unwrap_or_else(|| self.catch_ups.budget.room(account).min(FETCH_BYTES));
+        let bytes =
+            room.unwrap_or_else(|| self.ext.catch_ups.budget.room(account).min(FETCH_BYTES));
         let session = self.session_mut(conn)?;
         let (mut fetch, losses) = session.next_fetch(cx, conn)?;
         fetch.bytes = bytes.min(FETCH_BYTES);
@@ -63,8 +60,8 @@ impl Sessions {
             losses,
             bytes,
         };
-        self.catch_ups.budget.charge(account, bytes);
-        self.catch_ups.fetches += 1;
+        self.ext.catch_ups.budget.charge(account, bytes);
+        self.ext.catch_ups.fetches += 1;
         cx.out
             .timers
             .arm(deadline, Deadline::History(conn, Awaited::Archive));
@@ -82,12 +79,13 @@ impl Sessions {
         catch_up.queued_at = cx.now.mono;
         let turn = catch_up.turn.filter(|turn| cx.now.mono < turn.until);
         let account = self.set_stage(conn, catch_up, Stage::Queued)?;
-        match turn.filter(|turn| self.catch_ups.budget.admits(account, turn.bytes)) {
+        match turn.filter(|turn| self.ext.catch_ups.budget.admits(account, turn.bytes)) {
             Some(turn) => self
+                .ext
                 .catch_ups
                 .queue
                 .continue_turn(account, conn, turn.bytes),
-            None => self.catch_ups.queue.push(account, conn),
+            None => self.ext.catch_ups.queue.push(account, conn),
         }
         Some(())
     }
@@ -102,13 +100,13 @@ impl Sessions {
         debug_assert!(bytes > SMALL_BATCH, "a small batch always has room");
         catch_up.turn = None;
         let account = self.set_stage(conn, catch_up, Stage::Queued)?;
-        self.catch_ups.queue.wait_for_room(account, conn, bytes);
+        self.ext.catch_ups.queue.wait_for_room(account, conn, bytes);
         Some(())
     }
 
     /// Repeats a request later. Meanwhile, the session takes nothing from the others.
     pub(super) fn postpone(&mut self, cx: &mut Context, conn: ConnId) -> Option<()> {
-        let mut catch_up = self.end_catch_up(cx, conn)?;
+        let mut catch_up = self.ext_end_catch_up(cx, conn)?;
         catch_up
             .retries_until
             .get_or_insert(cx.now.mono + RETRY_TIME);
@@ -129,7 +127,14 @@ impl Sessions {
     ) -> Option<Account> {
         let session = self.session_mut(conn)?;
         catch_up.stage = stage;
-        session.delivery = DeliveryState::CatchingUp(catch_up);
+        session.delivery = DeliveryState::Ext(catch_up);
         Some(Account::of(session))
+    }
+}
+
+impl CatchUps {
+    /// Limits the bytes that all catch-ups together may hold.
+    pub(crate) fn limit(&mut self, bytes: u64) {
+        self.budget.limit = bytes.max(1);
     }
 }

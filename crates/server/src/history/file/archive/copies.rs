@@ -1,6 +1,7 @@
 //! Stores what the core has chosen from a peer's answer (spec: V9.6, V9.7).
 
-use mles_sansio::history::{Copies, HoleKind, Merge};
+use mles_sansio::history::HoleKind;
+use mles_sansio::unstable::{Copies, Merge};
 use mles_sansio::{EntryId, Name, Record};
 use rusqlite::{Connection, OptionalExtension};
 

@@ -6,7 +6,7 @@ use std::num::NonZeroU64;
 use ids::{Content, Ids};
 use mles_sansio::header::announces;
 use mles_sansio::history::{HoleKind, Retention, Stub};
-use mles_sansio::internal::Reference;
+use mles_sansio::unstable::Reference;
 use mles_sansio::{Entry, EntryId, Frame, Name, NodeId, Record, Sent};
 use rusqlite::{Connection, OptionalExtension, params};
 

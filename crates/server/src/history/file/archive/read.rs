@@ -8,10 +8,9 @@ use std::ops::ControlFlow;
 use std::path::Path;
 
 use bytes::{Bytes, BytesMut};
-use mles_sansio::history::{
-    Archived, Hole, HoleKind, IdRange, Position, Rows, Scan, Stub, Tombstone,
-};
-use mles_sansio::internal::{Visitor, Wanted, parse_stored_sent};
+use mles_sansio::history::{Archived, Hole, HoleKind, IdRange, Position, Rows, Scan, Stub};
+use mles_sansio::unstable::Tombstone;
+use mles_sansio::unstable::{Visitor, Wanted, parse_stored_sent};
 use mles_sansio::{Entry, EntryId, Name, NodeId, Record};
 use rusqlite::types::ValueRef::{self, Integer};
 use rusqlite::{CachedStatement, Connection, OptionalExtension, Row};

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use bytes::Bytes;
 use mles_sansio::history::Deletion;
-use mles_sansio::internal::{Reference, Role, sequence};
+use mles_sansio::unstable::{Reference, Role, sequence};
 use mles_sansio::{EntryId, Frame};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 

@@ -8,7 +8,7 @@ use mles_sansio::access::Channels;
 use mles_sansio::history::{
     self, Fetch, Fetched, Loss, Position, Progress, Retention, Retentions, Rows,
 };
-use mles_sansio::internal::Queries;
+use mles_sansio::unstable::Queries;
 use mles_sansio::{
     ConnId, Entry, EntryId, Event, Frame, Node, NodeId, Now, Output, Role, Seed, Source,
 };

@@ -3,7 +3,8 @@
 use std::ops::ControlFlow;
 
 use mles_sansio::EntryId;
-use mles_sansio::history::{Deletion, IdRange, Retentions, Tombstone};
+use mles_sansio::history::{Deletion, IdRange, Retentions};
+use mles_sansio::unstable::Tombstone;
 use rusqlite::types::ValueRef::{Integer, Text};
 use rusqlite::{Connection, params};
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use mles_sansio::history::{Copies, HoleKind, Merge};
+use mles_sansio::history::HoleKind;
+use mles_sansio::unstable::{Copies, Merge};
 use mles_sansio::{Name, NodeId};
 
 use super::Database;

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use mles_sansio::access::Upgrade;
-use mles_sansio::history::{StoredTime, TimeNote};
+use mles_sansio::unstable::Upgrade;
+use mles_sansio::unstable::{StoredTime, TimeNote};
 use rusqlite::{Connection, OptionalExtension, Row};
 
 use super::kept::latest_archived;

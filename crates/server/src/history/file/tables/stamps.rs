@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU64;
 
-use mles_sansio::history::StoredStamps;
+use mles_sansio::unstable::StoredStamps;
 use rusqlite::types::ValueRef::{self, Integer, Null};
 use rusqlite::{Connection, OptionalExtension};
 

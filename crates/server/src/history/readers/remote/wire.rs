@@ -9,7 +9,7 @@ use std::num::NonZeroU64;
 
 use bytes::{Buf, Bytes};
 use mles_sansio::history::{Archived, Fetch, Position, Stub};
-use mles_sansio::internal::Found;
+use mles_sansio::unstable::Found;
 use mles_sansio::{Entry, EntryId, Frame, Key, Kind, Name, NodeId, Record, Sent};
 use ring::hmac;
 

@@ -4,8 +4,8 @@ use mles_common::chat;
 use mles_connection::json;
 use mles_sansio::alert::{Alert, Priority, prefix};
 use mles_sansio::feed::Cursor;
-use mles_sansio::internal::dated_cursor;
-use mles_sansio::internal::sequence::{State, TAG_PREFIX, Version, implicit_id, public_id};
+use mles_sansio::unstable::dated_cursor;
+use mles_sansio::unstable::sequence::{State, TAG_PREFIX, Version, implicit_id, public_id};
 use mles_sansio::{EntryId, Kind};
 use serde_json::{Value, json};
 

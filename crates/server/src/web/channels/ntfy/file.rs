@@ -3,8 +3,8 @@
 use std::io::{self, Seek};
 use std::os::unix::fs::FileExt;
 
-use mles_sansio::internal::Found;
 use mles_sansio::publish::Caller;
+use mles_sansio::unstable::Found;
 use mles_sansio::{EntryId, Kind};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 

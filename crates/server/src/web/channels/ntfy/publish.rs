@@ -4,7 +4,7 @@ use mles_common::io::text::BYTE_ORDER_MARK;
 use mles_connection::admission::Accepted;
 use mles_connection::http::Head;
 use mles_sansio::alert::Priority;
-use mles_sansio::internal::sequence::{State, Version};
+use mles_sansio::unstable::sequence::{State, Version};
 use mles_sansio::{Entry, Frame, Kind, Name, NodeId};
 
 use super::error::{self, Error};

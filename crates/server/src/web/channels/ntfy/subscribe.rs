@@ -7,7 +7,8 @@ use mles_connection::http::{self, Head};
 use mles_connection::reader::{Excerpt, Reader, Translator};
 use mles_sansio::Frame;
 use mles_sansio::alert::Priority;
-use mles_sansio::feed::{Cursor, Item, List};
+use mles_sansio::feed::{Cursor, List};
+use mles_sansio::unstable::Item;
 use serde_json::{Value, json};
 
 use super::caller;

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use mles_connection::http::Head;
-use mles_sansio::internal::sequence::State;
+use mles_sansio::unstable::sequence::State;
 
 use super::template::{Filler, append};
 use crate::web::channels::fields::{self, Field};

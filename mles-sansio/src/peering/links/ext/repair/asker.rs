@@ -10,14 +10,14 @@ use alloc::vec::Vec;
 
 use super::rounds::{Rounds, Task};
 use super::{kept, request};
-use crate::api::limits::NUMBER_MAX;
-use crate::api::{ConnId, EntryId, Instant, Name, Record, Violation};
 use crate::context::Context;
+use crate::ext::wire::repair_frame::{Answer, CopiesHeader, Request};
 use crate::history::repair::{Inventory, Query, Reply, Span, Supply, Wanted};
 use crate::history::{
     Archived, Copies, FETCH_BYTES, FetchId, Fetched, Merge, Progress, Retention, Stub,
 };
-use crate::wire::repair_frame::{Answer, CopiesHeader, Request};
+use crate::types::limits::NUMBER_MAX;
+use crate::types::{ConnId, EntryId, Instant, Name, Record, Violation};
 
 #[derive(Clone, Debug)]
 pub(super) struct Asker {
@@ -298,7 +298,7 @@ impl Asker {
         if let Some(findings) = &mut self.rounds.findings {
             findings.note_withheld(&header.withheld);
         }
-        if supply.postpone_future(&copies.asked, cx.clock.counter()) {
+        if supply.postpone_future(&copies.asked, cx.ext.clock.counter()) {
             self.rounds.note_incomplete();
         }
         if supply.messages.is_empty() && supply.deleted.is_empty() {

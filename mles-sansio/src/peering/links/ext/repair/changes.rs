@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::ops::Bound;
 
-use crate::api::{Name, Now};
+use crate::ext::wire::repair_frame::replica::{Changed, ListId, SupplierReport};
 use crate::history::IdRange;
 use crate::history::repair::NAMES_BYTES;
-use crate::wire::repair_frame::replica::{Changed, ListId, SupplierReport};
+use crate::types::{Name, Now};
 
 /// Limit on the memory of a set of changes. Beyond it, the peer compares all channels.
 const BYTES_MAX: usize = 4 << 20;

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
-use crate::api::{EntryId, Instant, Name};
+use crate::ext::wire::repair_frame::replica::{AskerReport, ListId};
 use crate::history::Retention;
 use crate::history::protection::Lack;
 use crate::history::repair::NAMES_BYTES;
-use crate::wire::repair_frame::replica::{AskerReport, ListId};
+use crate::types::{EntryId, Instant, Name};
 
 /// A round makes both archives commit. The pause therefore doubles for as long as changes keep coming.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

@@ -7,15 +7,15 @@ use alloc::boxed::Box;
 
 use super::changes::Changes;
 use super::{Repair, kept};
-use crate::api::{Name, Record, Violation};
 use crate::context::Context;
+use crate::ext::wire::repair_frame::RepairFrame;
+use crate::ext::wire::repair_frame::replica::{AskerReport, Report, SupplierReport};
 use crate::history::IdRange;
 use crate::history::protection::{Coverage, Protection};
 use crate::peering::links::Links;
 use crate::peering::links::outgoing::Batch;
+use crate::types::{Name, Record, Violation};
 use crate::wire::header::announces;
-use crate::wire::repair_frame::RepairFrame;
-use crate::wire::repair_frame::replica::{AskerReport, Report, SupplierReport};
 
 /// The reports on one link.
 #[derive(Clone, Debug, Default, Hash)]
@@ -28,7 +28,7 @@ pub(super) struct Reports {
 impl Links {
     pub(crate) fn protections(&self, cx: &Context) -> impl Iterator<Item = Protection> {
         self.by_conn.values().filter_map(|link| {
-            let repair = link.repair.as_ref()?;
+            let repair = link.ext.repair.as_ref()?;
             let own = repair.report(cx)?;
             let peers = repair.reports.received.clone()?;
             Some(Protection {
@@ -54,11 +54,11 @@ impl Links {
         let record = |changes: &mut Changes| {
             kept(cx, channel).is_some() && changes.add(channel, ids, cx.now)
         };
-        for changes in self.former_peers.changes() {
+        for changes in self.ext.former_peers.changes() {
             record(changes);
         }
         for (conn, link) in &mut self.by_conn {
-            if let Some(repair) = &mut link.repair
+            if let Some(repair) = &mut link.ext.repair
                 && repair.supplier.changes.as_mut().is_some_and(record)
             {
                 repair.queue_report();
@@ -72,9 +72,10 @@ impl Links {
         let linked = self
             .by_conn
             .values_mut()
-            .filter_map(|link| link.repair.as_deref_mut());
+            .filter_map(|link| link.ext.repair.as_deref_mut());
         let linked = linked.map(|repair| (&mut repair.asker.rounds, &mut repair.supplier.changes));
         let former = self
+            .ext
             .former_peers
             .0
             .iter_mut()
@@ -90,7 +91,7 @@ impl Links {
 
     pub(crate) fn queue_reports(&mut self) {
         for (conn, link) in &mut self.by_conn {
-            if let Some(repair) = link.repair.as_mut().filter(|repair| repair.protects()) {
+            if let Some(repair) = link.ext.repair.as_mut().filter(|repair| repair.protects()) {
                 repair.queue_report();
                 self.pending.insert(*conn);
             }
@@ -113,7 +114,7 @@ impl Repair {
         Some(Report {
             asker: self.asker.rounds.findings.as_ref()?.report(),
             supplier: self.supplier.changes.as_ref()?.report(cx.now),
-            profile: cx.archive.profile.clone()?,
+            profile: cx.ext.archive.profile.clone()?,
         })
     }
 

@@ -6,10 +6,10 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
 use super::findings::Findings;
-use crate::api::{EntryId, Instant, Name, NodeId, Now, Source};
+use crate::ext::wire::repair_frame::replica::Changed;
 use crate::history::RepairStatus;
 use crate::history::repair::Span;
-use crate::wire::repair_frame::replica::Changed;
+use crate::types::{EntryId, Instant, Name, NodeId, Now, Source};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// From a cause until its round, so that causes share a round.

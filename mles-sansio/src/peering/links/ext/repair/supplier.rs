@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 
 use super::changes::Changes;
 use super::{kept, request};
-use crate::api::{ConnId, Name, Violation};
 use crate::context::Context;
+use crate::ext::wire::repair_frame::{Answer, CopiesHeader, RepairFrame, Request};
 use crate::history::repair::{NAMES_BYTES, Query, Reply, Span, Supply, Wanted};
 use crate::history::{Archived, FetchId, Fetched, Progress};
 use crate::peering::links::outgoing::Batch;
-use crate::wire::repair_frame::{Answer, CopiesHeader, RepairFrame, Request};
+use crate::types::{ConnId, Name, Violation};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Supplier {
@@ -71,8 +71,8 @@ impl Supplier {
             Request::Changes(after) => {
                 let changes = self.changes.as_mut().ok_or(Violation::LinkFrame)?; // V10.1
                 if after.is_empty() {
-                    cx.archive.repair_requests += 1;
-                    changes.begin_list(cx.archive.repair_requests, cx.now); // V10.2
+                    cx.ext.archive.repair_requests += 1;
+                    changes.begin_list(cx.ext.archive.repair_requests, cx.now); // V10.2
                 }
                 State::Listed(
                     changes
@@ -203,8 +203,12 @@ impl Supplier {
             Some(Reply::Supply(supply)) => {
                 is_partial |= protects && supply.has_new_damage; // V10.3
                 messages = supply.messages;
-                messages
-                    .retain(|message| cx.deletions.find(&channel, message.record.id()).is_none()); // V3.1
+                messages.retain(|message| {
+                    cx.ext
+                        .deletions
+                        .find(&channel, message.record.id())
+                        .is_none()
+                }); // V3.1
                 let stubs = messages
                     .iter()
                     .filter_map(|message| Some((message.record.id(), message.stub?.size)))

@@ -20,8 +20,7 @@ function afterRefusal() {
 
 test('only the refused message fails', async () => {
   const { w, messages } = afterRefusal();
-  assert.equal(w.header().refusals, true);
-  assert.deepEqual(w.said(), ['one', 'spam', 'three', w.header().entries, 'three']);
+  assert.deepEqual(w.said(), ['one', 'spam', 'three', w.header().refusals, 'three']);
   w.get(receipt(`${A}.2`, 3));
 
   const results = messages.map(({ state, accepted, reason }) => ({ state, accepted, reason }));
@@ -36,12 +35,33 @@ test('only the refused message fails', async () => {
   assert.match(w.end[0], /were refused: 1/);
 });
 
-test('the next connection neither repeats the message nor confirms it', () => {
+test('after a crash the placeholder keeps the numbers', () => {
+  const { w, messages } = afterRefusal();
+  const changed = new Set();
+  for (const type of ['sending', 'accepted', 'reaccepted']) w.client.addEventListener(type, ({ message }) => changed.add(message.data));
+  lose(w);
+  answer(w, { accepted: 0 });
+  assert.deepEqual(w.said(), ['one', w.header().refusals, 'three']);
+
+  w.get(receipt(`${A}.2`, 1), '{"refused":2,"reason":""}\n', receipt(`${A}.3`, 3));
+  assert.deepEqual([...changed].sort(), ['one', 'three']);
+  assert.deepEqual(messages.map(({ accepted }) => accepted), [true, false, true]);
+});
+
+test('a message that is refused after its receipt fails', () => {
   const { w, messages } = afterRefusal();
   lose(w);
-  assert.equal(w.header().sent, 2);
-  answer(w, { accepted: 2 });
-  assert.deepEqual([w.said(), messages[1].state, messages[1].accepted], [['three'], 'refused', false]);
+  answer(w, { accepted: 0 });
+  w.get('{"refused":1,"reason":"repeated"}\n');
+  assert.deepEqual([messages[0].state, messages[0].accepted], ['refused', false]);
+});
+
+test('after a refusal each receipt permits one more message', () => {
+  const { w } = afterRefusal();
+  for (const text of ['four', 'five', 'six']) w.client.send(text);
+  assert.equal(w.said().at(-1), 'three');
+  w.get(receipt(`${A}.2`, 3));
+  assert.deepEqual(w.said().slice(-3), ['three', 'four', 'five']);
 });
 
 test("an application's reason replaces the advice about a key", () => {

@@ -630,15 +630,18 @@ class Outgoing {
   }
 
   /**
-   * The next message is refused, and uses up its number (E5.3). Returns it and the later ones, which the server drops.
+   * The next message is refused, so the placeholder gets its number (E5.3). Returns that message and the later ones.
    * @param {unknown} number
+   * @param {string} data The placeholder.
+   * @param {number} now
    * @returns {object[] | null} Null if the next message has another number.
    */
-  refuse(number) {
+  refuse(number, data, now) {
     if (number !== this.#confirmed + 1 || this.unconfirmed.length === 0) return null;
-    this.accepted = this.#confirmed += 1;
-    [this.#kept, this.#keptBytes] = [new Queue(), 0]; // no later header's `sent` may fall below this number
-    return this.unconfirmed.splitOff(0);
+    const messages = this.unconfirmed.splitOff(0);
+    this.unconfirmed.push({ data, size: data.length, state: 'sent', accepted: true, isPlaceholder: true });
+    this.confirm(number, now);
+    return messages;
   }
 
   /** Takes out messages that the server has refused. They use no number. */
@@ -1031,6 +1034,7 @@ export class Client extends EventTarget {
   #guesser = new Guesser();
   #tries = 0; // since a connection lasted
   #dials = 0;
+  #placeholder = newSecret().slice(0, 16); // takes the place and the number of a refused message (E5.3)
   #lost = 0; // own messages whose state is `doubt`, `large` or `refused`
   #unstored = 0; // events `unstored` that no NotStoredError has reported
   #finishing = null; // { promise, resolve, reject } of finish()
@@ -1819,7 +1823,7 @@ export class Client extends EventTarget {
     if (roomWith({ ...longest, stored: true }) >= 0) members.stored = true; // V7.1
     if (this.#watchesKey && this.key !== '' && roomWith({ ...longest, access: true }) >= 0) members.access = true; // A11.1
     if (this.#liveStubs && roomWith({ ...longest, liveStubs: true }) >= 0) members.liveStubs = true; // V1.6
-    if (roomWith({ ...longest, refusals: true }) >= 0) members.refusals = true; // E5.1
+    if (roomWith({ ...longest, refusals: this.#placeholder }) >= 0) members.refusals = this.#placeholder; // E5.1
     const [fields, room] = roomWith(longest) < 0 ? [{}, roomWith({})] : [wanted, roomWith(longest)];
     if (this.#received !== null && !this.#isComparing) return { ...members, ...fields, ...this.#received.resumption(room, fields.start) };
     const wantsRanges = this.#isFirst ? this.#wantsAllDeletions : this.#hadNotices; // they come only with `since` (V3.3)
@@ -1917,20 +1921,20 @@ export class Client extends EventTarget {
   }
 
   /**
-   * The server has refused a message, and drops the later ones until it gets the token (E5.3).
+   * The server has refused a message, and drops the later ones until it gets the placeholder (E5.3).
    * @param {object} link
    * @param {{ refused: unknown, reason: unknown }} notice
    */
   #receiveRefusal(link, { refused, reason }) {
     link.frames -= 1; // the event `live` counts entries
-    const [message, ...later] = this.#outgoing.refuse(refused) ?? [];
+    const [message, ...later] = this.#outgoing.refuse(refused, this.#placeholder, this.#clock.now()) ?? [];
     if (message === undefined) return this.#closed(link, 1006, '', false); // the next answer shows where to continue
     link.sent = new Queue();
-    if (!link.closing) link.socket.send(this.#outgoing.token);
+    link.window = 1; // each further refusal would repeat all messages without a receipt
+    if (!link.closing) link.socket.send(this.#placeholder);
     this.#guesser.forget(message);
     this.#requeue(later);
-    message.reason = typeof reason === 'string' ? reason : '';
-    this.#setState(message, 'refused');
+    if (!message.isPlaceholder) this.#setState(Object.assign(message, { accepted: false, reason: typeof reason === 'string' ? reason : '' }), 'refused');
     this.#flush();
   }
 
@@ -1945,6 +1949,10 @@ export class Client extends EventTarget {
     const isNew = this.#isClosing || this.#received.add(entry);
     if (entry.accepted !== undefined) {
       this.#confirm(link, entry.accepted, entry);
+      if (link.window !== undefined) {
+        link.window += 1;
+        this.#flush();
+      }
       this.#checkRate(envelope.wait);
       link.timers.receipts?.(); // a server that slows this client is still reading (A8.5)
       delete link.timers.receipts;
@@ -1965,7 +1973,7 @@ export class Client extends EventTarget {
     for (const message of confirmed) {
       const isAgain = !messages.has(message);
       if (!isAgain && message.state !== 'sent') this.#setState(message, 'sent');
-      if (this.#status !== 'idle') this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: receiptOf(message) });
+      if (this.#status !== 'idle' && !message.isPlaceholder) this.#emit(isAgain ? 'reaccepted' : 'accepted', { message, envelope: receiptOf(message) });
     }
     this.#emitReports();
   }
@@ -2055,7 +2063,8 @@ export class Client extends EventTarget {
     const link = this.#link;
     if (!link?.joined || link.awaitsCount || this.#guesser.doubtful.length > 0) return;
     if (link.mode === 'plain') forgetArrived(link);
-    while (this.#pending.length > 0 && this.#link === link && !link.closing) { // listeners may send, or close
+    const hasRoom = () => this.#outgoing.unconfirmed.length < (link.window ?? Infinity);
+    while (this.#pending.length > 0 && this.#link === link && !link.closing && hasRoom()) { // listeners may send, or close
       const message = this.#pending.shift();
       link.socket.send(message.data);
       link.written += message.size;

@@ -49,6 +49,7 @@ async fn main() -> Result<()> {
     eprintln!("wss://{}", listener.local_addr()?);
 
     let (mut second, mut is_paused) = (tokio::time::interval(Duration::from_secs(1)), false);
+    let mut is_stopping = false;
     loop {
         tokio::select! {
             accepted = listener.accept(), if !is_paused => {
@@ -69,8 +70,12 @@ async fn main() -> Result<()> {
                 Some(_) => {}
                 None => return Ok(()),
             },
-            _ = terminate.recv() => endpoint.input(Event::Shutdown),
-            _ = interrupt.recv() => endpoint.input(Event::Shutdown),
+            _ = async { tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} } } => {
+                if std::mem::replace(&mut is_stopping, true) {
+                    return Err("stopped by a second signal: the history may be incomplete".into());
+                }
+                endpoint.input(Event::Shutdown);
+            }
         }
     }
 }

@@ -116,7 +116,7 @@ impl Sessions {
                 let rule = "after its first message a connection is not read until Resume";
                 cx.out.report_breach(rule);
             }
-            (ConnEvent::Frame(frame), Conn::Joined(session)) if session.ext_may_not_send() => {
+            (ConnEvent::Frame(frame), Conn::Joined(session)) if session.ext_rejects(&frame) => {
                 return self.ext_reject_frame(cx, conn, &frame);
             }
             // Every frame of a member is a message.

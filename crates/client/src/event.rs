@@ -106,7 +106,8 @@ impl fmt::Display for Cause {
             Self::Mute => "the server closes the connection again and again without a reason: are key, name and channel right?",
             Self::UnknownInvitation => "this key is unknown to the server: copy all of the link, or ask for a new invitation (4001)",
             Self::Panicked => "the client's thread has panicked; please report this bug",
-            Self::Closed(code) => return write!(f, "the server has closed the connection ({code})"),
+            Self::Closed(4004) => "the server is full, or cannot check this client now (4004)",
+Self::Closed(code) => return write!(f, "the server has closed the connection ({code})"),
             Self::WrongKey { setting } => {
                 return write!(
                     f,

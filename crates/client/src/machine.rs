@@ -185,7 +185,7 @@ impl Machine {
             ClientOutput::Rejected { number, reason } => {
                 let shown = if self.sealer.is_none() { &*reason } else { "" }; // D4.1
                 let reason = self.explainer.note_rejection(shown);
-                self.tell(Update::Rejected {
+                self.tell(Update::Refused {
                     index: number,
                     reason,
                 });

@@ -30,7 +30,7 @@ pub enum Update {
     /// The server has refused a message that you have sent, so nobody gets it. The client continues with the next
     /// message, and [`close`](crate::Client::close) fails.
     #[non_exhaustive]
-    Rejected {
+    Refused {
         /// The message's index, from 0.
         index: u64,
         /// The server's reason, without control characters.

@@ -21,7 +21,7 @@ impl Client {
             | Update::Status(_)
             | Update::Deleted(_)
             | Update::NotStored(_)
-            | Update::Rejected { .. }
+            | Update::Refused { .. }
             | Update::Slowed => None,
         })
     }

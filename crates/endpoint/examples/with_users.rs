@@ -4,7 +4,7 @@
 //!     mles pub wss://localhost:8078/chat --insecure --name bob --channel lobby "hello"
 //!     mles sub wss://localhost:8078/chat --insecure --channel lobby
 //!
-//! The certificate is self-signed, so Python's `mles.connect` needs `insecure=True`.
+//! The certificate is self-signed, so pass `ssl=ssl._create_unverified_context()` in Python.
 
 use std::collections::HashMap;
 use std::net::{SocketAddr, TcpListener};
@@ -116,6 +116,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut is_stopping = false;
     loop {
         tokio::select! {
             output = endpoint.next() => match output {
@@ -126,8 +127,12 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
                 Some(_) => {}
                 None => return Ok(()),
             },
-            _ = terminate.recv() => endpoint.input(Event::Shutdown),
-            _ = interrupt.recv() => endpoint.input(Event::Shutdown),
+            _ = async { tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} } } => {
+                if std::mem::replace(&mut is_stopping, true) {
+                    return Err("stopped by a second signal: the history may be incomplete".into());
+                }
+                endpoint.input(Event::Shutdown);
+            }
         }
     }
 }

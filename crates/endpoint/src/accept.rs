@@ -17,7 +17,7 @@ use mles_connection::pending::{Pending, Policy, Progress};
 use mles_connection::transport::{Tls, Transport};
 use mles_connection::upgrade::{LINGER_BYTES, is_plain_http, may_be_tls};
 use mles_connection::woken::Woken;
-use mles_sansio::{Role, Source};
+use mles_sansio::{Name, Role, Source};
 
 use crate::endpoint::{BoxedStream, Outcome};
 use crate::join;
@@ -68,6 +68,8 @@ pub(crate) struct Place {
     pub(crate) entrance: Arc<Entrance>,
     pub(crate) connection: AdmittedConnection,
     pub(crate) address: IpAddr,
+    /// The uid about which the host was asked.
+    pub(crate) uid: Option<Name>,
     /// The latest request, until the host has got it.
     pub(crate) request: Cell<Option<Box<http::Request<()>>>>,
 }
@@ -81,6 +83,7 @@ impl Place {
             entrance: entrance.clone(),
             connection,
             address,
+            uid: None,
             request: Cell::default(),
         };
         Some((place, evicted))

@@ -22,8 +22,7 @@ use mles_common::resemblance::fold as fold_name;
 use mles_connection::admission::Admission;
 use mles_connection::batch::Batch;
 use mles_connection::budgets::{default_budget, thread_budget};
-use mles_connection::connections::is_for_sessions;
-use mles_connection::connections::{Connections, Opened};
+use mles_connection::connections::{Connections, Opened, is_for_sessions};
 use mles_connection::groups::slot;
 use mles_connection::http::Health;
 use mles_connection::outbound::SessionLimits;
@@ -37,7 +36,7 @@ use crate::dial::{self, Dialer};
 use crate::handle::Call;
 use crate::timer::{Sleeper, Timer};
 use crate::wake::{Owner, Ready};
-use crate::{Error, Handle, Limits};
+use crate::{Error, Handle, Limits, Refusal, Rights};
 
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send {}
 
@@ -50,7 +49,7 @@ pub(crate) enum Outcome {
     /// An accepted session has a place within the limits.
     Session(Box<(Opened, Transport<Woken<BoxedStream>>)>, Option<Place>),
     DialFailed(Event),
-    Decided(control::Input),
+    Decided(ConnId, Result<Rights, Refusal>),
     Stored,
     NotStored,
     Closed,
@@ -285,7 +284,7 @@ impl Endpoint {
     /// | `Output::Message { channel, entry }` | a message, if `config.report_messages` is set |
     /// | `Output::History(Deleted)` | a deletion: if you have copied the messages, remove your copies |
     ///
-    /// You may ignore every output. The endpoint executes those for connections and dials itself.
+    /// You may ignore every output. The endpoint executes the other variants of [`Output`] itself.
     ///
     /// You can use the future in `select!`, because dropping it loses nothing.
     pub async fn next(&mut self) -> Option<Output> {
@@ -414,7 +413,7 @@ impl Endpoint {
                 self.places.extend(place.map(|place| (conn, place)));
             }
             Outcome::DialFailed(event) => self.connections.report(event),
-            Outcome::Decided(answer) => self.step(self.clock.now(), answer.into()),
+            Outcome::Decided(conn, answer) => self.apply_decision(conn, answer),
             Outcome::NotStored => self.replace_stored(),
             Outcome::Stored | Outcome::Closed => {}
         }

@@ -12,7 +12,7 @@ pub enum Error {
     InvalidUrl(String),
     /// There are peers to dial, but neither `config.peering.key` nor `config.peering.open` is set.
     NoPeerKey,
-    /// With `config.peering.open`, anybody could join as a peer, without the host's decision.
+    /// With `config.peering.open`, anybody could join as a peer, without your program's decision.
     OpenPeering,
     /// The bytes of a history are incomplete or changed, or from a later version.
     DamagedHistory,
@@ -20,7 +20,7 @@ pub enum Error {
     NotStored(String),
     /// The session has ended, or is about to be closed because it reads too slowly.
     NoSession,
-    /// A uid or a channel's name is empty or contains U+0000, or both exceed a header's 4,096 bytes.
+    /// A uid or a channel's name is empty or contains U+0000, or together they exceed 4,096 bytes.
     InvalidName,
     /// A message exceeds [`Limits::max_message`](crate::Limits::max_message), or a text is not UTF-8.
     InvalidMessage,

@@ -21,7 +21,8 @@ pub struct Join {
     /// The address that you have passed to [`Endpoint::accept`](crate::Endpoint::accept) or
     /// [`Handle::upgrade`](crate::Handle::upgrade).
     pub address: IpAddr,
-    /// The request that has opened the WebSocket, with its path, query and headers.
+    /// The request that has opened the WebSocket, with its path, query and headers. A router may have
+    /// removed the prefix of its route. Clients keep the query of their address, so a token can be there.
     pub request: Request<()>,
 }
 

@@ -32,15 +32,19 @@ pub enum Change {
 }
 
 impl Change {
-    /// Applies the change to a file, and syncs the file. Only its owner can read a new file.
+    /// Applies the change to a file, and syncs the file. Only its owner can read a new file. A replacement
+    /// is first written under the same name with `.new` at its end.
     ///
     /// This function blocks, so call it on another thread, such as that of tokio's `spawn_blocking`.
     ///
     /// # Errors
     /// The file cannot be written.
     pub fn write_to(&self, path: impl AsRef<Path>) -> io::Result<()> {
+        let path = path.as_ref();
         match self {
-            Self::Replace(bytes) => file::replace(path.as_ref(), bytes),
+            Self::Replace(bytes) => {
+                file::replace_through(&file::with_suffix(path, ".new"), path, bytes)
+            }
             Self::Append(bytes) => {
                 let mut file = OpenOptions::new().append(true).open(path)?;
                 file.write_all(bytes)?;

@@ -30,9 +30,17 @@
 //!
 //! Without users of your own, call [`Endpoint::new`] instead of [`Endpoint::with_admission`].
 //!
-//! Our commands and libraries require TLS, even on loopback. If a proxy handles TLS, use `axum::serve`,
+//! The commands and libraries of Mles require TLS, even on loopback. If a proxy handles TLS, use `axum::serve`,
 //! and pass the client's real address to [`Handle::upgrade`]. Otherwise all clients share
 //! [`Limits::per_ip_limit`].
+//!
+//! # Your own page
+//!
+//! The example's page uses a plain WebSocket, so it gets each message without its sender, and never
+//! reconnects. It also gets a frame such as `{"uid":"bob","channel":"lobby"}` for each join.
+//!
+//! For a real page, use the library `javascript/mles.js` from the repository. It reports senders,
+//! refused messages and deletions, and reconnects. `spec/two-pages.md` describes the protocol.
 //!
 //! # Your own sockets, TLS and peers
 //!
@@ -84,8 +92,8 @@
 //!   time looks slow during a burst. Once it is [`Limits::outbox`] behind, it misses messages or is
 //!   closed. If you must use a pipe or a Unix socket, raise that limit to your largest burst.
 //! - **Turn on `TCP_NODELAY`**, or small messages wait for up to 40 ms.
-//! - **Offer the ALPN protocol `http/1.1`** and no other, with TLS 1.2 and 1.3, when you accept and
-//!   when you dial.
+//! - **Offer the ALPN protocol `http/1.1`** and no other, with TLS 1.2 and 1.3, when you dial and
+//!   when you call [`Endpoint::accept`]. A router may offer HTTP/2 as well.
 //! - **Remove the final newline of a key file**, because every byte of a key counts.
 //!
 //! The endpoint limits the time for each handshake and dial, draws the node's random seed, and
@@ -108,7 +116,7 @@
 //!
 //! | to do this | use |
 //! |---|---|
-//! | decide who joins | [`Endpoint::with_admission`], and [`Endpoint::revoke`] to end a session |
+//! | decide who joins | [`Endpoint::with_admission`], and [`Endpoint::revoke_uid`] at a logout |
 //! | let pages of other origins use your login | [`Endpoint::allow_origins`] |
 //! | refuse a message | [`Endpoint::filter`] |
 //! | read the messages of all channels that have members here | `config.report_messages`, and `Output::Message` from [`Endpoint::next`] |

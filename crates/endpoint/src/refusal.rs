@@ -2,23 +2,23 @@
 
 use std::fmt::Display;
 
-use mles_sansio::{ConnId, Name, control};
+use mles_sansio::Name;
 
 /// Why your program does not admit a client, or does not accept a message.
 ///
-/// | answer | write | what the client does |
-/// |---|---|---|
-/// | yes | `Ok(…)` | continues |
-/// | no | `Err(Refusal::because("log in first"))` | shows your reason, and does not try again |
-/// | try again | `?` on any error, or `Err(Refusal::try_again(…))` | reconnects after a growing delay |
+/// | answer | write | close code | what a Mles client does |
+/// |---|---|---|---|
+/// | yes | `Ok(…)` | none | continues |
+/// | no | `Err(Refusal::because("log in first"))` | 4001, with the reason `refused: log in first` | shows your reason, and does not try again |
+/// | try again | `?` on any error, or `Err(Refusal::try_again(…))` | 4004 | reconnects after a growing delay |
 ///
 /// Every type that implements `Display` converts to "try again", even a string. To refuse a missing
 /// value, write `.ok_or(Refusal::because("…"))?`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal(Kind);
+pub struct Refusal(pub(crate) Answer);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Kind {
+pub(crate) enum Answer {
     Final(Name),
     TryAgain(String),
 }
@@ -26,27 +26,12 @@ enum Kind {
 impl Refusal {
     /// A final answer. The client's user reads the first 114 bytes of `reason`.
     pub fn because(reason: impl Display) -> Self {
-        Self(Kind::Final(reason.to_string().into()))
+        Self(Answer::Final(reason.to_string().into()))
     }
 
     /// Your program cannot decide now. The endpoint logs `cause`, and does not send it to the client.
     pub fn try_again(cause: impl Display) -> Self {
-        Self(Kind::TryAgain(cause.to_string()))
-    }
-
-    /// The input for the node. `refuse` creates it from the reason of a final answer.
-    pub(crate) fn into_input(
-        self,
-        conn: ConnId,
-        refuse: impl FnOnce(Name) -> control::Input,
-    ) -> control::Input {
-        match self.0 {
-            Kind::Final(reason) => refuse(reason),
-            Kind::TryAgain(cause) => {
-                tracing::warn!("the application cannot decide about {conn} now: {cause:?}");
-                control::Input::TryAgain(conn)
-            }
-        }
+        Self(Answer::TryAgain(cause.to_string()))
     }
 }
 

@@ -89,10 +89,12 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<Saved> {
     saved.read(reader.block()?, true)?;
     while !reader.0.is_empty() {
         saved.is_final = false;
-        if is_cut_off(reader.0) {
-            break;
+        let rest = reader.0;
+        match reader.block() {
+            Some(items) => saved.read(items, true)?,
+            None if is_cut_off(rest) => break,
+            None => return None,
         }
-        saved.read(reader.block()?, true)?;
     }
 
     let mut indexes = 0..;
@@ -110,13 +112,21 @@ fn checked(bytes: &[u8]) -> Option<&[u8]> {
     (crc32fast::hash(content) == u32::from_be_bytes(*checksum)).then_some(content)
 }
 
-/// Whether these bytes are the beginning of a block, or the zeros that a power cut can leave in its place.
+/// Whether these bytes are the beginning of a block. After a power cut, zeros can follow in place of the rest.
 fn is_cut_off(rest: &[u8]) -> bool {
-    let mut reader = Reader(rest);
-    let is_short = reader
-        .block_length()
-        .is_some_and(|length| reader.0.len() < length);
-    is_short || rest.len() < BLOCK_HEADER || rest.iter().all(|byte| *byte == 0)
+    let zeros = rest.iter().rev().take_while(|byte| **byte == 0).count();
+    // A complete checksum can also end with a zero.
+    let written = if zeros < 4 {
+        rest
+    } else {
+        &rest[..rest.len() - zeros]
+    };
+
+    let mut reader = Reader(written);
+    written.len() < BLOCK_HEADER
+        || reader
+            .block_length()
+            .is_some_and(|length| reader.0.len() < length)
 }
 
 impl Saved {

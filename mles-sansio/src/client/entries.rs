@@ -16,6 +16,8 @@ use crate::wire::header::{self, HEADER_MAX};
 #[derive(Clone, Debug)]
 pub(super) struct Entries {
     pub(super) token: String,
+    /// What the queue holds in place of a refused message. It is the same under every token (E5.3).
+    pub(super) placeholder: String,
     /// Whether all that the client has received has ids. Otherwise payloads have to be compared.
     pub(super) has_all_ids: bool,
     /// Whether an interrupted replay had a gap that the user was not told of (E2.2).
@@ -37,6 +39,7 @@ impl Entries {
         let block = |index| seed.block("client token", 2 * generation + index);
         Self {
             token: format!("{:016x}{:016x}", block(0), block(1)),
+            placeholder: format!("{:016x}", seed.block("client placeholder", 0)),
             has_all_ids,
             has_unreported_gap: false,
             first_index: None,
@@ -67,8 +70,10 @@ impl Entries {
         let (token, sent) = (&self.token, self.count_before(first));
         let mut members = format!(r#""entries":"{token}","sent":{sent}"#);
         let stored = config.await_stored.then_some(r#","stored":true"#); // V7.1
-        let refusals = config.skip_rejected.then_some(r#","refusals":true"#); // E5.1
-        let wishes = String::from_iter(stored.into_iter().chain(refusals));
+        let refusals = config
+            .skip_rejected
+            .then(|| format!(r#","refusals":"{}""#, self.placeholder)); // E5.1
+        let wishes = String::from_iter(stored.into_iter().chain(refusals.as_deref()));
         if !self.has_all_ids {
             // The comparison needs the whole replay.
             (self.reached, self.sent) = Default::default();

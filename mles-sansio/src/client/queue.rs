@@ -81,6 +81,14 @@ impl Queue {
         self.frames.get(index)
     }
 
+    /// Replaces an unconfirmed message, and returns the former one.
+    pub(crate) fn replace(&mut self, number: u64, frame: Frame) -> Option<Frame> {
+        let index = usize::try_from(number.checked_sub(self.first)?).ok()?;
+        let place = self.frames.get_mut(index)?;
+        self.bytes = self.bytes - cost(place) + cost(&frame);
+        Some(core::mem::replace(place, frame))
+    }
+
     pub(crate) fn first(&self) -> u64 {
         self.first
     }

@@ -86,6 +86,7 @@ impl Client {
                     self.held_until = Some(now + wait);
                 }
                 self.failed_attempts = 0; // A connection that carries messages has not failed.
+                session.window = session.window.saturating_add(1);
                 let written = session.next_to_write;
                 let index = self.entries.index_after(accepted.saturating_sub(1));
                 if is_unstored
@@ -142,22 +143,28 @@ impl Client {
             return true;
         }
 
-        // The server drops the later messages until it gets the token.
+        // The server drops the later messages until it gets the placeholder.
+        let placeholder = Frame::text(self.entries.placeholder.clone());
         session.next_to_write = index + 1;
         session.written.clear();
+        session.receipts_deadline = None;
+        session.window = 1;
         if session.close_deadline.is_none() {
             session.writing = true;
-            let frame = Frame::text(self.entries.token.clone());
-            self.emit(ClientOutput::Send { conn, frame });
+            self.emit(ClientOutput::Send {
+                conn,
+                frame: placeholder.clone(),
+            });
         }
 
-        // No later header's `sent` may fall below this number, so the client keeps no earlier message.
-        self.emit(ClientOutput::Rejected {
-            number: index,
-            reason,
-        });
+        // If a server loses earlier messages, the placeholder is sent again with them, and keeps the numbers right.
+        if self.queue.replace(index, placeholder.clone()) != Some(placeholder) {
+            self.emit(ClientOutput::Rejected {
+                number: index,
+                reason,
+            });
+        }
         self.confirm_proved(now, index + 1);
-        self.queue.release_kept(index + 1, now, 0);
         self.failed_attempts = 0;
         true
     }

@@ -79,10 +79,15 @@ impl Client {
         if session.writing || session.close_deadline.is_some() || awaits_answer || in_doubt {
             return;
         }
+        let in_flight = session.next_to_write.saturating_sub(self.queue.first());
+        let room = session.window.saturating_sub(in_flight).min(BATCH_FRAMES);
+        if room == 0 && self.queue.get(session.next_to_write).is_some() {
+            return;
+        }
         let conn = session.conn;
         let (mut frames, mut bytes, mut left_out) = (0, 0, false);
         let most = self.config.remember + self.config.queue_messages;
-        while frames < BATCH_FRAMES
+        while frames < room
             && bytes < BATCH_BYTES
             && let Some(frame) = self.queue.get(session.next_to_write)
         {
@@ -159,7 +164,7 @@ impl Client {
 const RECEIPT_WAIT: Duration = Duration::from_secs(2);
 
 /// Limit on messages handed over at once.
-const BATCH_FRAMES: usize = 256;
+const BATCH_FRAMES: u64 = 256;
 
 /// Size at which a batch is complete, in bytes.
 const BATCH_BYTES: usize = 256 << 10;

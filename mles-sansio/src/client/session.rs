@@ -33,6 +33,9 @@ pub(super) struct Session {
     pub(super) next_to_write: u64,
     /// The number of the first message handed to the runtime on this connection.
     pub(super) first_written: u64,
+    /// Limit on the messages without a receipt. A refusal lowers it, because the client then has to send
+    /// all of those again. Each receipt raises it.
+    pub(super) window: u64,
     /// Whether the runtime has not written all frames yet.
     pub(super) writing: bool,
     /// For each completed write, the number after its last message and the time, oldest first.
@@ -211,6 +214,7 @@ impl Client {
             first_new: self.seen.sent.end(),
             first_written: self.queue.first(),
             next_to_write: self.queue.first(),
+            window: u64::MAX,
             writing: false,
             written: VecDeque::new(),
             replay: Some(Box::new(replay)),

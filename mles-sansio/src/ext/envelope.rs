@@ -268,8 +268,8 @@ pub(crate) struct Request {
     pub(crate) sent: Option<u64>,
     /// Whether the client asks for storage reports (V7.1).
     pub(crate) wants_reports: bool,
-    /// Whether the client handles the notice of a refused message (E5.1).
-    pub(crate) wants_refusals: bool,
+    /// The text that stands for a refused message, if the client handles the notice of one (E5.1).
+    pub(crate) placeholder: Option<String>,
 }
 
 impl Request {
@@ -290,7 +290,7 @@ impl Request {
             since,
             sent,
             wants_reports: stored == Some(Value::Bool(true)),
-            wants_refusals: refusals == Some(Value::Bool(true)),
+            placeholder: refusals.and_then(Value::into_string),
         })
     }
 }

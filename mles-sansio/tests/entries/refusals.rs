@@ -20,10 +20,42 @@ struct Run {
     to_node: VecDeque<Frame>,
     to_client: VecDeque<Frame>,
     rejected: Vec<(u64, String)>,
+    /// The frames that the client has sent.
+    sent: usize,
     end: Option<End>,
 }
 
 impl Run {
+    fn new(config: ClientConfig) -> Self {
+        Self {
+            node: Node::new(Config::default(), &Seed([1; 32])),
+            client: Client::new(config, &Seed([2; 32])).unwrap(),
+            now: Now::default(),
+            conn: None,
+            to_node: VecDeque::new(),
+            to_client: VecDeque::new(),
+            rejected: Vec::new(),
+            sent: 0,
+            end: None,
+        }
+    }
+
+    /// Lets the client end on a good connection. Returns the messages in the history.
+    fn finish(&mut self) -> Vec<String> {
+        self.step_client(ClientInput::Finish);
+        for _ in 0..10_000 {
+            self.pass_to_node();
+            self.pass_to_client();
+            self.reconnect();
+        }
+        assert_eq!(self.end, Some(End::Done));
+
+        let history = self
+            .node
+            .history("room")
+            .map(|record| text_of(&record.frame));
+        history.filter(|text| !text.starts_with('{')).collect()
+    }
     fn step_node(&mut self, input: impl Into<Input>) {
         for output in Vec::from_iter(self.node.step(self.now, input.into())) {
             if let Output::Send { frames, .. } = output {
@@ -50,6 +82,7 @@ impl Run {
                     features: Some(features),
                 }];
             } else if let ClientOutput::Send { conn, frame } = output {
+                self.sent += 1;
                 self.to_node.push_back(frame);
                 inputs = vec![ClientInput::Written { conn }];
             } else if let ClientOutput::Close { .. } = output {
@@ -113,16 +146,7 @@ fn each_message_is_either_delivered_once_or_reported_as_refused_once() {
             resend_after_crash: pick(2) == 0,
             ..ClientConfig::new("alice", "room")
         };
-        let mut run = Run {
-            node: Node::new(Config::default(), &Seed([1; 32])),
-            client: Client::new(config, &Seed([2; 32])).unwrap(),
-            now: Now::default(),
-            conn: None,
-            to_node: VecDeque::new(),
-            to_client: VecDeque::new(),
-            rejected: Vec::new(),
-            end: None,
-        };
+        let mut run = Run::new(config);
 
         let (mut good, mut bad) = (Vec::new(), Vec::new());
         for _ in 0..300 {
@@ -147,22 +171,7 @@ fn each_message_is_either_delivered_once_or_reported_as_refused_once() {
             run.reconnect();
         }
 
-        run.step_client(ClientInput::Finish);
-        for _ in 0..10_000 {
-            run.pass_to_node();
-            run.pass_to_client();
-            run.reconnect();
-        }
-
-        let history = run
-            .node
-            .history("room")
-            .map(|record| text_of(&record.frame));
-        let messages = Vec::from_iter(history.filter(|text| !text.starts_with('{')));
-        assert_eq!(
-            (messages, run.rejected, run.end),
-            (good, bad, Some(End::Done))
-        );
+        assert_eq!((run.finish(), run.rejected), (good, bad));
     });
 }
 
@@ -177,14 +186,58 @@ fn a_refused_message_counts_towards_the_send_rate_and_a_dropped_one_does_not() {
     world.step(open(1));
     world.step(text(
         1,
-        r#"{"uid":"bob","channel":"room","entries":"token","sent":0,"refusals":true}"#,
+        r#"{"uid":"bob","channel":"room","entries":"token","sent":0,"refusals":"skip"}"#,
     ));
     let permit = Output::Control(control::Output::Pace(ConnId(1), Pace::OneMessage));
 
     let refusal = control::Input::RefuseMessage(ConnId(1), Frame::text("bad"), "no".into());
     assert!(world.step(refusal).contains(&permit));
-    for frame in ["dropped", "dropped", "token"] {
+    for frame in ["dropped", "dropped", "skip"] {
         assert_eq!(world.step(text(1, frame)), std::slice::from_ref(&permit));
     }
     assert!(!world.step(text(1, "good")).contains(&permit));
+}
+
+fn sending(texts: &[&str]) -> Run {
+    let config = ClientConfig {
+        skip_rejected: true,
+        resend_after_crash: true,
+        ..ClientConfig::new("alice", "room")
+    };
+    let mut run = Run::new(config);
+    run.reconnect();
+    for text in texts {
+        run.step_client(ClientInput::Send {
+            frame: Frame::text(text.to_string()),
+        });
+    }
+    run
+}
+
+/// E5.3
+#[test]
+fn the_messages_around_a_refused_one_return_after_a_crash_with_their_numbers() {
+    let mut run = sending(&["one", "bad", "three"]);
+    while !run.to_node.is_empty() || !run.to_client.is_empty() {
+        run.pass_to_node();
+        run.pass_to_client();
+    }
+
+    run.disconnect(Goodbye::Lost);
+    run.node = Node::new(Config::default(), &Seed([3; 32]));
+    assert_eq!(run.finish(), ["one", "three"]);
+
+    let numbers = run
+        .node
+        .history("room")
+        .filter_map(|record| Some(record.sent?.number.get()));
+    assert_eq!(Vec::from_iter(numbers), [1, 3]);
+    assert_eq!(run.rejected, [(1, "no".to_owned())]);
+}
+
+#[test]
+fn many_refusals_cost_a_few_frames_each() {
+    let mut run = sending(&["bad", "good"].repeat(100));
+    assert_eq!(run.finish().len(), 100);
+    assert!(run.sent < 4 * 200, "{}", run.sent);
 }

@@ -1,5 +1,6 @@
 """Numbers a client's own messages, and resends exactly those that the server lacks (E3, E4)."""
 
+import math
 import secrets
 from collections import deque
 from collections.abc import Callable
@@ -45,11 +46,14 @@ class Outgoing:
 class Outbox:
     def __init__(self) -> None:
         self.token = secrets.token_hex(16)
+        self.placeholder = secrets.token_hex(8)
+        """Takes the place and the number of a refused message (E5.3)."""
         self.sent = 0
         self.reports = Reports()
         self._unconfirmed: deque[Outgoing] = deque()  # The numbers sent + 1, sent + 2 and so on.
         self._to_write: deque[Outgoing] = deque()  # On this connection. A receipt removes nothing here (E4.3).
         self._recently_confirmed: deque[tuple[float, Outgoing]] = deque()  # The numbers up to `sent`.
+        self._window = math.inf  # Limit on written messages without a receipt. A refusal lowers it.
         self._kept_size = 0  # Of the recently confirmed messages.
         self._without_id: dict[int, Outgoing] = {}  # Confirmed, but their receipts may still be in the replay.
 
@@ -69,7 +73,7 @@ class Outbox:
             self._to_write.remove(message)
 
     def next_to_write(self, has_receipts: bool) -> Outgoing | None:
-        if not self._to_write:
+        if not self._to_write or len(self._unconfirmed) - len(self._to_write) >= self._window:
             return None
         message = self._to_write.popleft()
         if not has_receipts:
@@ -85,25 +89,28 @@ class Outbox:
         if accepted > self.sent:
             self._recently_confirmed.clear()
             self.sent, self._kept_size = accepted, 0
-        self._to_write = self._unconfirmed.copy()
+        self._to_write, self._window = self._unconfirmed.copy(), math.inf
 
     def receipt(self, accepted: int, entry_id: str, now: float, is_unstored: bool = False) -> bool:
         """Returns whether the receipt confirms a further message."""
         before = self.sent
+        self._window += 1
         self._confirm(accepted, now, is_unstored)
         if message := self._without_id.pop(accepted, None):
             message.settle(entry_id)
         return self.sent > before
 
-    def refuse(self, number: int | None, error: Exception) -> bool:
+    def refuse(self, number: int | None, error: Exception, now: float) -> bool:
         """Fails the next message, and writes the later ones again. Returns False if it has another number."""
         if number != self.sent + 1 or not self._unconfirmed or not self._unconfirmed[0].is_written:
             return False
-        self._unconfirmed.popleft().settle(error)
-        self._to_write = self._unconfirmed.copy()
-        # No later header's `sent` may fall below this number, so no earlier message is kept.
-        self._recently_confirmed.clear()
-        self.sent, self._kept_size = self.sent + 1, 0
+        message = self._unconfirmed[0]
+        if message.is_accepted and message.frame != self.placeholder:  # A crash has lost it since its receipt.
+            self.reports.unstored += 1
+        message.settle(error)
+        message.frame = self.placeholder
+        self._confirm(self.sent + 1, now)
+        self._to_write, self._window = self._unconfirmed.copy(), 1
         return True
 
     def settle_without_ids(self) -> None:
@@ -129,7 +136,7 @@ class Outbox:
         """Starts with a new token (E4.4), and keeps only the messages that were never written."""
         while self._unconfirmed and self._unconfirmed[0].is_written:
             self._unconfirmed.popleft().settle(Unconfirmed("the connection was lost before the server's receipt"))
-        self._to_write = self._unconfirmed.copy()
+        self._to_write, self._window = self._unconfirmed.copy(), math.inf
         self._recently_confirmed.clear()
         self.reports.give_up()
         self.token, self.sent, self._kept_size = secrets.token_hex(16), 0, 0

@@ -72,8 +72,8 @@ class _Session:
     is_gap_suspected: bool = False
     has_progress: bool = False
     is_skipping: bool = False
-    owes_token: bool = False
-    """Whether the server waits for the token, after it has refused a message (E5.2)."""
+    owes_placeholder: bool = False
+    """Whether the server waits for the placeholder, after it has refused a message (E5.2)."""
 
 
 class Protocol:
@@ -219,9 +219,9 @@ class Protocol:
         session = self._session
         if session is None or (session.token is not None and not session.is_joined):  # E4.2
             return None
-        if session.owes_token:
-            session.owes_token = False
-            return session.token
+        if session.owes_placeholder:
+            session.owes_placeholder = False
+            return self.outbox.placeholder
         message = self.outbox.next_to_write(has_receipts=session.token is not None)
         if message is None:
             return None
@@ -312,7 +312,7 @@ class Protocol:
         if self._feed:
             return self._header(fields | self._feed.header_fields())
         fields["sent"] = self.outbox.sent
-        for wanted in fields | {"stored": True, "refusals": True}, fields:
+        for wanted in fields | {"stored": True, "refusals": self.outbox.placeholder}, fields:
             for position in self._position.header_fields():
                 if header := self._header(wanted | position):
                     return header
@@ -397,9 +397,9 @@ class Protocol:
         text = "the server has refused the message"
         if isinstance(reason, str) and reason and self.private is None:  # D4.1
             text += ": " + self._printable(reason)
-        if not self.outbox.refuse(whole_number(fields["refused"]), Refused(text, _WRONG_KEY)):
+        if not self.outbox.refuse(whole_number(fields["refused"]), Refused(text, _WRONG_KEY), self._monotonic()):
             raise Violation("the refused message is not the next one")
-        session.owes_token = session.has_progress = True
+        session.owes_placeholder = session.has_progress = True
 
     @property
     def is_slowed(self) -> bool:

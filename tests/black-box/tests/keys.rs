@@ -131,7 +131,7 @@ fn five_people(binary: &Binary) {
     host.talk(&links[0])
         .screen()
         .wait_for("You are Zoë on garden");
-    hall.screen().wait_for("This key may only read");
+    hall.screen().wait_for("You may only read here");
     guest.screen().wait_for_all(&["You are carla", "on garden"]);
     guest.type_in("hello\r");
     host.client(&format!("pub {} 21.5", links[3]))

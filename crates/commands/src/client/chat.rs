@@ -55,7 +55,7 @@ pub(crate) fn run(
                     chat.note(&format!("{warning}."));
                 }
             }
-            Some(ProgramEvent::Client(Update::Rejected { reason, .. }, _)) => {
+            Some(ProgramEvent::Client(Update::Refused { reason, .. }, _)) => {
                 chat.note(&format!("The server has refused your message: {reason}"));
             }
             Some(ProgramEvent::Client(Update::Slowed, _)) => {

@@ -27,7 +27,7 @@ impl HeldHistory {
             }
             Update::Status(Event::Connected)
             | Update::NotStored(_)
-            | Update::Rejected { .. }
+            | Update::Refused { .. }
             | Update::Slowed => {
                 return vec![update];
             }

@@ -242,6 +242,10 @@ impl Program {
     /// The exit code after an interruption, if the client was given this many messages.
     pub(crate) fn interrupted_exit(&self, given: u64) -> ExitCode {
         let what = match given.saturating_sub(self.accepted()) {
+            0 if progress(&self.client, |progress| progress.rejected) > 0 => {
+                say("error: the server has refused a message");
+                return ExitCode::FAILURE;
+            }
             0 => {
                 let end = self.end_without_waiting();
                 return code(end, &Cause::Ended(end));

@@ -102,7 +102,7 @@ pub(crate) fn run(
             Some(ProgramEvent::Client(Update::NotStored(_), _)) if publish.input.is_none() => {
                 program.warn_not_stored()
             }
-            Some(ProgramEvent::Client(Update::Rejected { index, reason, .. }, _)) => {
+            Some(ProgramEvent::Client(Update::Refused { index, reason, .. }, _)) => {
                 lock(&source).rejected(index, &reason)
             }
             Some(ProgramEvent::Client(Update::Slowed, _)) => say(&format!("mles: {SLOWED}")),

@@ -40,7 +40,7 @@ pub(crate) fn run(config: &CommandConfig, options: Options) -> Result<ExitCode, 
             Some(ProgramEvent::Client(Update::Slowed, _)) => {
                 say(&format!("mles: {}", super::SLOWED))
             }
-            Some(ProgramEvent::Client(Update::Rejected { reason, .. }, _)) => {
+            Some(ProgramEvent::Client(Update::Refused { reason, .. }, _)) => {
                 say(&format!("mles: the server has refused a message: {reason}"))
             }
             Some(ProgramEvent::Client(Update::NotStored(_), _)) => program.warn_not_stored(),

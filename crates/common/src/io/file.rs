@@ -80,26 +80,34 @@ impl NamedFile {
 /// Those of the operating system. The file is as before.
 pub fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     static NEXT: AtomicU32 = AtomicU32::new(0);
-    let directory = &Path::new(".").join(path.parent().unwrap_or(path));
-    create_private_folder(directory)?;
     let next = NEXT.fetch_add(1, Ordering::Relaxed);
     let temporary = with_suffix(path, &format!(".{}.{next}", std::process::id()));
-    // A leftover of a crash has the same name at most after a restart in a container.
-    drop(fs::remove_file(&temporary));
+    replace_through(&temporary, path, content)
+}
+
+/// Like [`replace`], for a file with a single writer. The next call removes a `temporary` file that a crash has left.
+///
+/// # Errors
+/// Those of the operating system. The file is as before.
+pub fn replace_through(temporary: &Path, path: &Path, content: &[u8]) -> io::Result<()> {
+    let directory = &Path::new(".").join(path.parent().unwrap_or(path));
+    create_private_folder(directory)?;
+
+    drop(fs::remove_file(temporary));
     let written = OpenOptions::new()
         .write(true)
         .create_new(true)
         .mode(0o600)
-        .open(&temporary)
+        .open(temporary)
         .and_then(|mut open| {
             open.write_all(content)?;
             open.sync_all()
         })
-        .and_then(|()| fs::rename(&temporary, path))
+        .and_then(|()| fs::rename(temporary, path))
         .and_then(|()| sync_folder(directory));
     if written.is_err() {
         // The first error is reported.
-        drop(fs::remove_file(&temporary));
+        drop(fs::remove_file(temporary));
     }
     written
 }

@@ -35,7 +35,10 @@ impl Endpoint {
     ///
     /// The endpoint calls `store` with one [`Change`] at a time, and serves its clients meanwhile. A
     /// message is therefore delivered before it is stored. After a crash, clients that resume learn that
-    /// messages may be missing, and our clients send their own last messages again.
+    /// messages may be missing, and the commands and libraries of Mles send their last messages again.
+    ///
+    /// Only the history is stored. By default, that is the last 200 messages of each channel
+    /// (`config.history_limit`), until the channel has been unused for 30 days (`config.history_expiry`).
     ///
     /// Most changes append only what is new. The endpoint replaces everything at these times:
     ///
@@ -44,12 +47,13 @@ impl Endpoint {
     /// - at the first start, and after a crash;
     /// - 5 seconds after `store` has failed. It logs the error, and tries until it succeeds.
     ///
-    /// After a shutdown, [`next`](Self::next) returns `None` only when everything is stored. Only one
-    /// endpoint at a time may use a store.
+    /// After a shutdown, [`next`](Self::next) returns `None` only when everything is stored. While
+    /// `store` fails, that has no time limit, so let a second signal end your program. Only one endpoint
+    /// at a time may use a store.
     ///
     /// # Errors
     /// The bytes are damaged, the first call of `store` has failed, or the system has no random
-    /// numbers. An append that a crash has cut off is no damage.
+    /// numbers. The endpoint ignores a last append that a crash has left incomplete.
     pub async fn keep_history<F, E>(
         &mut self,
         stored: &[u8],
@@ -99,8 +103,9 @@ impl Endpoint {
     /// connection. To keep the history across restarts, use [`keep_history`](Self::keep_history) instead.
     ///
     /// If the bytes are from before the end of a shutdown, later messages may be lost. Clients
-    /// that resume, and that ask for notices, are then told of a gap. Otherwise the bytes say that no
-    /// message has followed them, so replace them with a new `save` before the first connection.
+    /// that resume, and that ask for notices, are then told of a gap. Bytes from after a shutdown state that
+    /// the history is complete. Replace them with a new `save` before the first connection, or clients
+    /// would not learn what the next crash loses.
     ///
     /// # Errors
     /// The bytes are incomplete or changed, or the system has no random numbers.

@@ -1,6 +1,7 @@
 //! The host's own part: it decides about clients and their messages, and sends its own.
 
-use std::time::Instant;
+use std::fmt;
+use std::time::{Duration, Instant};
 
 use futures_lite::FutureExt;
 use futures_lite::future::Boxed;
@@ -12,6 +13,7 @@ use mles_sansio::{
 };
 
 use super::{Endpoint, Outcome};
+use crate::refusal::Answer;
 use crate::wake::Owner;
 use crate::{Error, Join, Limits, Message, Refusal, join};
 
@@ -24,6 +26,37 @@ pub(super) struct Host {
     decide: Option<Box<dyn FnMut(Join) -> Decision + Send>>,
     allows_origin: Option<AllowsOrigin>,
     filter: Option<Filter>,
+    /// The log gets no line about a client before this time.
+    quiet_until: Option<Instant>,
+}
+
+impl Host {
+    /// The input that tells a client of a refusal. `refuse` creates it from the reason of a final answer.
+    fn input_for(
+        &mut self,
+        conn: ConnId,
+        refusal: Refusal,
+        refuse: impl FnOnce(Name) -> control::Input,
+    ) -> Input {
+        match refusal.0 {
+            Answer::Final(reason) => refuse(reason).into(),
+            Answer::TryAgain(cause) => {
+                self.warn(format_args!(
+                    "the application cannot decide about a client now: {cause:?}"
+                ));
+                control::Input::TryAgain(conn).into()
+            }
+        }
+    }
+
+    /// Logs at most one line a second, because anybody can cause these lines.
+    fn warn(&mut self, line: fmt::Arguments<'_>) {
+        let now = Instant::now();
+        if self.quiet_until.is_none_or(|until| until <= now) {
+            self.quiet_until = Some(now + Duration::from_secs(1));
+            tracing::warn!("{line}");
+        }
+    }
 }
 
 type AllowsOrigin = Box<dyn Fn(&str) -> bool + Send>;
@@ -38,7 +71,9 @@ impl Endpoint {
     /// no answer `config.header_timeout` after the upgrade (10 s), the endpoint drops the future, and
     /// the client tries again later.
     ///
-    /// A client with `Rights::Read` is closed if it sends a message.
+    /// A client with `Rights::Read` is closed if it sends a message. A uid has one session on each
+    /// channel, so a second browser tab is closed with code 4002. To allow several tabs, let each tab
+    /// add a suffix to the uid, and admit every suffix.
     ///
     /// A client that waits counts towards [`Limits::max_sessions`]. The future runs within
     /// [`next`](Self::next), so it must not block its thread.
@@ -73,9 +108,11 @@ impl Endpoint {
     ///
     /// A browser sends your cookies even if a page of another site opens the WebSocket, and that page
     /// could then act as your user. An endpoint [with an admission](Self::with_admission) therefore
-    /// refuses a client that has a `Cookie` or an `Authorization` header, unless its `Origin` is missing,
-    /// allowed, or your own. Your own origin is `https://` with the host and port of the header `Host`.
-    /// On `localhost`, `http://` counts too. A reverse proxy has to pass `Host` on unchanged.
+    /// refuses a page of another origin if its request has any cookie, or an `Authorization` header.
+    /// Programs send no `Origin`, and are not affected.
+    ///
+    /// Your own origin is `https://` with the host and port of the header `Host`. On `localhost`,
+    /// `http://` counts too. A reverse proxy has to pass `Host` on unchanged.
     pub fn allow_origins(&mut self, is_allowed: impl Fn(&str) -> bool + Send + 'static) {
         self.host.allows_origin = Some(Box::new(is_allowed));
     }
@@ -83,12 +120,14 @@ impl Endpoint {
     /// Calls `check` for each message of a client, before anybody gets the message. It runs within
     /// [`next`](Self::next), so it must not block.
     ///
-    /// A refused message reaches no member, peer or history. Our clients report your reason to their
-    /// user, and continue with the next message. Other clients are closed with that reason. After
-    /// [`Refusal::try_again`], a client reconnects, and our clients send the message again.
+    /// A refused message reaches no member, peer or history. The commands and libraries of Mles
+    /// report your reason to their user, and continue with the next message. Other clients are closed
+    /// with that reason. After [`Refusal::try_again`], the commands and libraries reconnect, and send
+    /// the message again.
     ///
-    /// `check` may see a message again after a reconnect. It does not see your own messages, or those of
-    /// peers and bridges, so give each server of a network the same filter.
+    /// `check` may see a message again after a reconnect. It does not see your own messages, or those
+    /// that arrive from a peer or over one of `config.bridges`. Give each server of a network the same
+    /// filter.
     pub fn filter(
         &mut self,
         check: impl FnMut(&Message<'_>) -> Result<(), Refusal> + Send + 'static,
@@ -96,11 +135,27 @@ impl Endpoint {
         self.host.filter = Some(Box::new(check));
     }
 
-    /// Ends a session, for example when its user logs out. The user reads `reason`, as for
-    /// [`Refusal::because`]. `conn` is from the [`Join`] or from `Notice::Joined`. Nothing happens if
-    /// that session has already ended.
+    /// Ends one session. Its user reads `reason`, as for [`Refusal::because`]. `conn` is from the [`Join`]
+    /// or from `Notice::Joined`. Nothing happens if that session has already ended.
     pub fn revoke(&mut self, conn: ConnId, reason: &str) {
         self.input(control::Input::Refuse(conn, reason.into()));
+    }
+
+    /// Ends all sessions of a uid on an endpoint [with an admission](Self::with_admission), for example
+    /// when its user logs out. That includes clients about which your program is still deciding. Remove
+    /// the login from your database first, so that the user cannot join again.
+    pub fn revoke_uid(&mut self, uid: &str, reason: &str) {
+        let places = self
+            .places
+            .iter()
+            .filter(|(_, place)| place.uid.as_deref() == Some(uid));
+        let mut conns = Vec::from_iter(places.map(|(conn, _)| *conn));
+
+        // A newer client may be waiting for the uid, and would join when the older session ends.
+        conns.sort_unstable();
+        for conn in conns.into_iter().rev() {
+            self.revoke(conn, reason);
+        }
     }
 
     /// Sends a message to one session under the name `uid`. Call it after that session's
@@ -122,7 +177,7 @@ impl Endpoint {
     }
 
     /// Sends a message to all members of a channel under the name `uid`, and stores it in the
-    /// history. No key, rule or rate applies. The message is no `Output::Message`.
+    /// history. No key, rule or rate applies. [`next`](Self::next) does not report the message.
     ///
     /// # Errors
     /// A name or the message is invalid, or the endpoint is shutting down.
@@ -186,7 +241,7 @@ impl Endpoint {
     pub(super) fn filtered(&mut self, event: Event) -> Input {
         if let Some(check) = &mut self.host.filter
             && let Event::Frame { conn, frame } = &event
-            && let Some((uid, channel)) = self.node.sender(*conn)
+            && let Some((uid, channel)) = self.node.sender(*conn, frame)
             && let Err(refusal) = check(&Message {
                 conn: *conn,
                 uid,
@@ -195,7 +250,7 @@ impl Endpoint {
             })
         {
             let refuse = |reason| control::Input::RefuseMessage(*conn, frame.clone(), reason);
-            return refusal.into_input(*conn, refuse).into();
+            return self.host.input_for(*conn, refusal, refuse);
         }
         event.into()
     }
@@ -203,16 +258,18 @@ impl Endpoint {
     /// Starts the host's decision about a client.
     pub(super) fn ask_host(&mut self, conn: ConnId, uid: Name, channel: Name) {
         let decision = self.start_decision(conn, uid, channel);
-        let answer = async move {
-            let answer = async { decision?.await }.await;
-            Outcome::Decided(match answer {
-                Ok(rights) => control::Input::Admit(conn, rights),
-                Err(refusal) => {
-                    refusal.into_input(conn, |reason| control::Input::Refuse(conn, reason))
-                }
-            })
-        };
+        let answer = async move { Outcome::Decided(conn, async { decision?.await }.await) };
         self.begin(Owner::Undecided(conn), answer.boxed());
+    }
+
+    pub(super) fn apply_decision(&mut self, conn: ConnId, answer: Result<Rights, Refusal>) {
+        let input = match answer {
+            Ok(rights) => control::Input::Admit(conn, rights).into(),
+            Err(refusal) => self
+                .host
+                .input_for(conn, refusal, |reason| control::Input::Refuse(conn, reason)),
+        };
+        self.step(self.clock.now(), input);
     }
 
     fn start_decision(
@@ -222,7 +279,10 @@ impl Endpoint {
         channel: Name,
     ) -> Result<Decision, Refusal> {
         let place = self.places.get_mut(&conn);
-        let known = place.and_then(|place| Some((place.address, *place.request.take()?)));
+        let known = place.and_then(|place| {
+            place.uid = Some(uid.clone());
+            Some((place.address, *place.request.take()?))
+        });
         let (Some((address, request)), Some(decide)) = (known, &mut self.host.decide) else {
             return Err(Refusal::because("the server cannot read this request"));
         };
@@ -234,9 +294,9 @@ impl Endpoint {
                 .is_some_and(|allows| allows(origin))
         };
         if let Some(origin) = join::foreign_origins(&request).find(|origin| !is_allowed(origin)) {
-            tracing::info!(
-                "{conn} has the origin {origin:?}, which `Endpoint::allow_origins` does not allow"
-            );
+            self.host.warn(format_args!(
+                "`Endpoint::allow_origins` does not allow the origin {origin:.200}"
+            ));
             return Err(Refusal::because(FOREIGN_ORIGIN));
         }
 

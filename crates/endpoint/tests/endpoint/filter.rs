@@ -2,7 +2,7 @@
 
 use mles_endpoint::{Config, Error, Event, Frame, Limits, Message, Refusal};
 
-use crate::host::{Host, link, peering, settle_all};
+use crate::host::{Client, Host, UPGRADE, link, peering, settle_all};
 
 const TOKEN: &str = "0123456789abcdef";
 const NUMBERED: &str = r#""entries":"0123456789abcdef","sent":0"#;
@@ -29,11 +29,11 @@ fn a_refused_message_reaches_no_member_peer_or_history() {
     );
     link(&mut peer, &mut host);
     let (mut near, mut far) = (host.join("near"), peer.join("far"));
-    let mut alice = host.join_with("alice", &format!(r#"{NUMBERED},"refusals":true"#));
+    let mut alice = host.join_with("alice", &format!(r#"{NUMBERED},"refusals":"skip""#));
     settle_all(&mut [&mut host, &mut peer]);
     alice.receive();
 
-    for text in ["one", "spam", "dropped", "spam", TOKEN, "three"] {
+    for text in ["one", "spam", "dropped", "spam", "skip", "three"] {
         alice.send(&Frame::text(text));
     }
     settle_all(&mut [&mut host, &mut peer]);
@@ -61,7 +61,7 @@ fn a_client_that_does_not_ask_for_the_notice_is_closed() {
     for fields in [
         r#""live":"mark""#,
         NUMBERED,
-        r#""entries":"x","refusals":true"#,
+        r#""entries":"x","refusals":"skip""#,
     ] {
         let mut host = filtering(Config::default());
         let (mut bob, mut alice) = (host.join("bob"), host.join_with("alice", fields));
@@ -161,4 +161,27 @@ fn the_id_of_a_direct_message_causes_no_gap_after_a_restart() {
 
     let mut bob = next.join_with("bob", &format!(r#"{NUMBERED},"since":"{id} {old}""#));
     assert_eq!(bob.texts()[1], "{\"accepted\":0}\n");
+}
+
+/// E5.1
+#[test]
+fn a_lagging_client_that_asks_for_the_notice_tries_again() {
+    let mut host = filtering(Config::default());
+    let mut alice = Client::new(host.request(UPGRADE, 4096).0);
+    alice.send(&Frame::text(format!(
+        r#"{{"uid":"alice","channel":"lobby",{NUMBERED},"refusals":"skip"}}"#
+    )));
+    while host.endpoint.node().stats().lagging == 0 {
+        host.endpoint
+            .publish("lobby", "bot", Frame::binary(vec![0; 100_000]))
+            .unwrap();
+        host.settle();
+    }
+
+    alice.send(&Frame::text("spam"));
+    while alice.close_code.is_none() {
+        host.settle();
+        alice.receive();
+    }
+    assert_eq!(alice.close_code, Some(4004));
 }

@@ -102,7 +102,7 @@ fn with_timers() -> (Host, Sender<()>, Arc<Mutex<Vec<Duration>>>) {
 }
 
 #[test]
-fn a_message_a_deletion_and_a_restart_cost_only_their_own_bytes() {
+fn a_message_a_restart_and_a_deletion_until_its_purge_cost_only_their_own_bytes() {
     let table = Table::default();
     let mut host = table.start();
     let photos = [0; 7].map(|_| say(&mut host, Frame::binary(vec![7; 1_000_000])));
@@ -173,6 +173,9 @@ fn zeros_after_a_power_cut_are_no_damage_but_a_changed_byte_is() {
     }
 
     table.rows.lock().unwrap().push(vec![0; 4096]);
+    let mut host = table.start();
+    say(&mut host, "x".repeat(20_000));
+    table.rows.lock().unwrap().last_mut().unwrap()[16_384..].fill(0);
     assert_eq!(table.start().join("bob").texts(), ["one", "two"]);
 }
 
@@ -253,6 +256,8 @@ fn a_file_in_an_earlier_format_is_converted_and_continued() {
     let path = folder.path().join("history");
     std::fs::write(&path, include_bytes!("history-2.bin")).unwrap();
 
+    std::fs::write(folder.path().join("history.new"), "left by a crash").unwrap();
+
     for expected in [&["hi"][..], &["hi", "more"]] {
         let (mut host, file) = (Host::usual(), path.clone());
         let store = move |change: Change| ready(change.write_to(&file));
@@ -264,4 +269,5 @@ fn a_file_in_an_earlier_format_is_converted_and_continued() {
         assert_eq!(host.join("bob").texts(), expected);
         say(&mut host, "more");
     }
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
 }

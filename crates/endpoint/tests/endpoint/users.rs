@@ -336,3 +336,26 @@ fn the_host_publishes_without_a_key_but_nothing_invalid() {
     let result = host.endpoint.publish("lobby", "bot", Frame::text("late"));
     assert!(matches!(result, Err(Error::ShuttingDown)));
 }
+
+#[test]
+fn a_logout_ends_the_sessions_of_a_uid_and_its_undecided_joins() {
+    let mut is_first = true;
+    let mut host = deciding(Config::default(), move |join| {
+        let waits = &*join.uid == "alice" && !std::mem::take(&mut is_first);
+        async move {
+            if waits {
+                pending().await
+            } else {
+                Ok(Rights::ReadWrite)
+            }
+        }
+    });
+    let mut clients = ["alice", "alice", "bob"].map(|uid| host.join(uid));
+
+    host.endpoint.revoke_uid("alice", "goodbye");
+    host.settle();
+    assert_eq!(
+        clients.each_mut().map(close_code),
+        [Some(4001), Some(4001), None]
+    );
+}

@@ -9,7 +9,7 @@ use crate::control::buckets::Account;
 use crate::control::{self, ChannelInfo, Filter, Input, SessionInfo};
 use crate::node::Node;
 use crate::publish::{Caller, Identity};
-use crate::types::{ConnId, GroupId, Name, Now};
+use crate::types::{ConnId, Frame, GroupId, Name, Now};
 
 impl Node {
     pub(crate) fn handle_control(&mut self, input: Input) {
@@ -36,7 +36,9 @@ impl Node {
                 let effect = self.sessions.host_refuses(cx, conn, None);
                 return effect.into_iter().for_each(|effect| self.apply(effect));
             }
-            Input::RefuseMessage(conn, frame, _) if self.sessions.sender(conn).is_none() => {
+            Input::RefuseMessage(conn, frame, _)
+                if self.sessions.sender(conn, &frame).is_none() =>
+            {
                 return self.route(conn, ConnEvent::Frame(frame));
             }
             Input::RefuseMessage(conn, frame, reason) => {
@@ -55,11 +57,11 @@ impl Node {
         self.cx.out.emit(Output::Control(answer));
     }
 
-    /// The uid and the channel under which the node would accept the next frame of a connection as a
-    /// message. `None` if it would not, for example because that frame is a header.
+    /// The uid and the channel under which the node would accept this frame of a connection as a
+    /// message. `None` if it would not, for example because the frame is a header.
     #[must_use]
-    pub fn sender(&self, conn: ConnId) -> Option<(&Name, &Name)> {
-        let (uid, group) = self.sessions.sender(conn)?;
+    pub fn sender(&self, conn: ConnId, frame: &Frame) -> Option<(&Name, &Name)> {
+        let (uid, group) = self.sessions.sender(conn, frame)?;
         Some((uid, &self.cx.channels.get(group)?.name))
     }
 

@@ -181,28 +181,35 @@ impl Sessions {
         }
     }
 
-    /// Handles a frame of a session that [may not send](Session::ext_may_not_send).
+    /// Handles a frame that is [not a message](Session::ext_rejects).
     pub(crate) fn ext_reject_frame(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
         frame: &Frame,
     ) -> Option<Effect> {
-        let state = &self.session(conn)?.ext;
-        if state.is_watcher {
+        let session = self.session(conn)?;
+        if session.ext.is_watcher {
             return self.close_for_violation(cx, conn, Violation::Protocol); // Q4.1
         }
-        if state.is_rewinding {
-            self.discard_until_token(cx, conn, frame); // E5.2
+        if session.ext.is_rewinding {
+            self.drop_until_placeholder(cx, conn, frame); // E5.2
             return None;
         }
-        let permit = state.permit.as_ref()?;
-        self.deny(
-            cx,
-            conn,
-            permit.denial_of_writing(),
-            Some(permit.who().clone()),
-        ) // A5.1
+        match session
+            .ext
+            .permit
+            .as_ref()
+            .filter(|_| !session.rights().may_write())
+        {
+            Some(permit) => self.deny(
+                cx,
+                conn,
+                permit.denial_of_writing(),
+                Some(permit.who().clone()),
+            ), // A5.1
+            None => self.refuse_message(cx, conn, frame, ""), // E5.2
+        }
     }
 
     #[inline]
@@ -279,8 +286,11 @@ impl Session {
     }
 
     #[inline]
-    pub(crate) fn ext_may_not_send(&self) -> bool {
-        self.ext.is_watcher || self.ext.is_rewinding || !self.rights().may_write()
+    pub(crate) fn ext_rejects(&self, frame: &Frame) -> bool {
+        self.ext.is_watcher
+            || self.ext.is_rewinding
+            || !self.rights().may_write()
+            || self.is_placeholder(frame)
     }
 
     #[inline]

@@ -40,8 +40,8 @@ pub(crate) struct Numbering {
     pub(crate) gets_live_stubs: bool,
     /// Whether the header contains `"stored":true` (V7.5).
     wants_reports: bool,
-    /// Whether the header contains `"refusals":true` (E5.1).
-    pub(super) wants_refusals: bool,
+    /// The header's `refusals` (E5.1).
+    pub(super) placeholder: Option<Box<str>>,
 }
 
 impl Numbering {
@@ -59,7 +59,11 @@ impl Numbering {
             since: None,
             gets_live_stubs: false,
             wants_reports: request.wants_reports,
-            wants_refusals: request.wants_refusals,
+            placeholder: request
+                .placeholder
+                .as_deref()
+                .filter(|_| request.sent.is_some())
+                .map(Box::from),
         }
     }
 
@@ -71,12 +75,9 @@ impl Numbering {
         })
     }
 
-    /// The number that the session's next message gets, if the header has `sent`.
-    pub(super) fn next_sent(&self) -> Option<Sent> {
-        Some(Sent {
-            sender: self.sender?,
-            number: NonZeroU64::new(self.base + self.count + 1)?,
-        })
+    /// The number that the session's next message gets, once it has its answer.
+    pub(super) fn next_number(&self) -> u64 {
+        self.base + self.count + 1
     }
 
     /// K of E3.2. The first call decides it.

@@ -38,14 +38,18 @@ test('only the refused message fails', async () => {
 test('after a crash the placeholder keeps the numbers', () => {
   const { w, messages } = afterRefusal();
   const changed = new Set();
-  for (const type of ['sending', 'accepted', 'reaccepted']) w.client.addEventListener(type, ({ message }) => changed.add(message.data));
+  for (const type of ['sending', 'accepted', 'reaccepted'])
+    w.client.addEventListener(type, ({ message }) => changed.add(message.data));
   lose(w);
   answer(w, { accepted: 0 });
   assert.deepEqual(w.said(), ['one', w.header().refusals, 'three']);
 
   w.get(receipt(`${A}.2`, 1), '{"refused":2,"reason":""}\n', receipt(`${A}.3`, 3));
   assert.deepEqual([...changed].sort(), ['one', 'three']);
-  assert.deepEqual(messages.map(({ accepted }) => accepted), [true, false, true]);
+  assert.deepEqual(
+    messages.map(({ accepted }) => accepted),
+    [true, false, true],
+  );
 });
 
 test('a message that is refused after its receipt fails', () => {
@@ -65,5 +69,8 @@ test('after a refusal each receipt permits one more message', () => {
 });
 
 test("an application's reason replaces the advice about a key", () => {
-  assert.deepEqual(explainClose(4001, true, 'refused: log in first'), { retry: false, text: 'Refused: log in first' });
+  assert.deepEqual(explainClose(4001, true, 'refused: log in first'), {
+    retry: false,
+    text: 'Refused: log in first',
+  });
 });

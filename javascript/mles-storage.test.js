@@ -211,7 +211,10 @@ test('a message that has not arrived outranks one that is not stored', async () 
   w.get(report({ unstored: 1 }));
   w.client.send('too large');
   w.close(1009);
-  await assert.rejects(w.client.finish(), { name: 'Error', message: /too large, or were refused: 1/ });
+  await assert.rejects(w.client.finish(), {
+    name: 'Error',
+    message: /too large, or were refused: 1/,
+  });
 });
 
 test('a receipt can say that its message is not stored (V7.5)', async () => {

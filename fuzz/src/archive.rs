@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 
 use mles_sansio::header::announces;
-use mles_sansio::history::{self, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, StoredState};
+use mles_sansio::history::{
+    self, Deletion, Fetch, Fetched, Hole, HoleKind, Loss, MemoryRows, Progress, StoredState,
+};
 use mles_sansio::unstable::{Copies, StoredStamps, StoredTime};
 use mles_sansio::{Name, Output, Record, silence};
 
@@ -148,13 +150,13 @@ impl Archive {
     fn fetch(&mut self, fetch: &Fetch, progress: Progress) -> Fetched {
         let read = self.channels.iter().filter(|(name, _)| fetch.reads(name));
         let Ok(fetched) = if fetch.is_for_names() {
-            history::answer_names(
+            mles_sansio::unstable::answer_names(
                 read.map(|(name, _)| Ok::<_, Infallible>(name.clone())),
                 fetch,
                 progress,
             )
         } else if fetch.is_for_feed() {
-            history::answer_feed(
+            mles_sansio::unstable::answer_feed(
                 &Vec::from_iter(read.map(|(name, rows)| (name.clone(), rows.clone()))),
                 fetch,
                 progress,
@@ -165,7 +167,7 @@ impl Archive {
         fetched
     }
 
-    fn copy(&mut self, copies: Copies) -> history::Merge {
+    fn copy(&mut self, copies: Copies) -> mles_sansio::unstable::Merge {
         let rows = self.rows(&copies.channel);
         let Ok(merge) = copies.merge(rows);
         for message in &merge.messages {

@@ -4,13 +4,13 @@ use mles_common::chat;
 use mles_common::private::Member;
 use mles_common::secret::Secret;
 use mles_sansio::alert::{Alert, Reaction};
-use mles_sansio::unstable::{mentioned_words};
 use mles_sansio::client::{
     Age, Client, ClientConfig, ClientInput, ClientOutput, Delivery, HistoryOptions, Position,
     ServerFeatures,
 };
-use mles_sansio::unstable::{Item};
 use mles_sansio::history::Stub;
+use mles_sansio::unstable::Item;
+use mles_sansio::unstable::mentioned_words;
 use mles_sansio::{ConnId, Frame, Now, Seed};
 use serde_json::Value;
 

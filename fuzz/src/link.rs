@@ -1,9 +1,9 @@
 //! A node and its peers: any frames on its links, beside what clients do.
 
 use arbitrary::{Arbitrary, Result, Unstructured};
-use mles_sansio::{Config, ConnId, DialFault, Event, Frame, NodeId, PeerId, Seed, Stats, peering};
-use mles_sansio::auth::{link_auth};
+use mles_sansio::auth::link_auth;
 use mles_sansio::unstable::link_frame::{Handshake, Label, LabelFields, LinkFrame};
+use mles_sansio::{Config, ConnId, DialFault, Event, Frame, NodeId, PeerId, Seed, Stats, peering};
 
 use crate::node::{List, Name, Newest, Size, Step, one_of};
 use crate::runtime::{NONCES, Runtime, START};
@@ -95,22 +95,43 @@ fn time(u: &mut Unstructured<'_>) -> Result<u64> {
 }
 
 fn label(u: &mut Unstructured<'_>) -> Result<Label> {
-    Ok(Label {uid: name(u)?, channel: name(u)?, origin: node(u)?, seq: u.int_in_range(1..=255)?, ts: time(u)?, ext: LabelFields::default()})
+    Ok(Label {
+        uid: name(u)?,
+        channel: name(u)?,
+        origin: node(u)?,
+        seq: u.int_in_range(1..=255)?,
+        ts: time(u)?,
+        ext: LabelFields::default(),
+    })
 }
 
 fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
     let uid = node(u)?;
     Ok(match u.int_in_range(0..=6)? {
-        0 | 1 => LinkFrame::Handshake(Handshake {uid, channel: name(u)?, // It is wrong for the other names.
-            auth: Some(link_auth(&uid.to_string(), "a", None, NONCES)), path: path(u)?, ts: time(u)?, max: one_of(u, &[0, 100, 1 << 20])?, probe: u.ratio(1, 8)?, ext:  Default::default()}),
+        0 | 1 => LinkFrame::Handshake(Handshake {
+            uid,
+            channel: name(u)?,
+            // It is wrong for the other names.
+            auth: Some(link_auth(&uid.to_string(), "a", None, NONCES)),
+            path: path(u)?,
+            ts: time(u)?,
+            max: one_of(u, &[0, 100, 1 << 20])?,
+            probe: u.ratio(1, 8)?,
+            ext: Default::default(),
+        }),
         2 => LinkFrame::Path {
             uid,
             path: path(u)?,
             turn: u.arbitrary()?,
         },
-        3 => LinkFrame::Join {uid, channel: name(u)?, have: (0..u.int_in_range(0..=2)?)
+        3 => LinkFrame::Join {
+            uid,
+            channel: name(u)?,
+            have: (0..u.int_in_range(0..=2)?)
                 .map(|_| Ok((node(u)?, u.int_in_range(0..=255)?)))
-                .collect::<Result<_>>()?, ext:  None},
+                .collect::<Result<_>>()?,
+            ext: None,
+        },
         4 => LinkFrame::Done {
             uid,
             channel: name(u)?,
@@ -125,12 +146,21 @@ fn frame(u: &mut Unstructured<'_>) -> Result<LinkFrame> {
 
 /// A good handshake.
 pub(crate) fn hello(runtime: &Runtime, uid: NodeId, path: Vec<NodeId>) -> Frame {
-    let handshake = Handshake {uid, channel: "mles".into(), auth: Some(link_auth(
+    let handshake = Handshake {
+        uid,
+        channel: "mles".into(),
+        auth: Some(link_auth(
             &uid.to_string(),
             "mles",
             runtime.node.config().peering.key.as_ref(),
             NONCES,
-        )), path, ts: runtime.now.unix, max: 1 << 20, probe: false, ext:  Default::default()};
+        )),
+        path,
+        ts: runtime.now.unix,
+        max: 1 << 20,
+        probe: false,
+        ext: Default::default(),
+    };
     LinkFrame::Handshake(handshake).compose()
 }
 

@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use mles_sansio::Frame;
-use mles_sansio::unstable::history_frame::{HistoryFrame};
-use mles_sansio::unstable::{fuzz_repair_frame};
-use mles_sansio::unstable::prefix_frame::{PrefixFrame};
-use mles_sansio::unstable::link_frame::{LinkFrame};
-use mles_sansio::unstable::{link_frame as wire};
+use mles_sansio::unstable::fuzz_repair_frame;
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
+use mles_sansio::unstable::prefix_frame::PrefixFrame;
 
 use crate::parsers::{Check, Parsers};
 

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mles_sansio::unstable::{Item};
-use mles_sansio::unstable::history_frame::{HistoryFrame};
-use mles_sansio::unstable::{fuzz_repair_frame};
-use mles_sansio::unstable::prefix_frame::{PrefixFrame};
-use mles_sansio::unstable::link_frame::{LinkFrame};
-use mles_sansio::unstable::{link_frame as wire};
+use mles_sansio::unstable::Item;
+use mles_sansio::unstable::fuzz_repair_frame;
+use mles_sansio::unstable::history_frame::HistoryFrame;
+use mles_sansio::unstable::link_frame as wire;
+use mles_sansio::unstable::link_frame::LinkFrame;
+use mles_sansio::unstable::prefix_frame::PrefixFrame;
 use mles_sansio::{
     Config, ConnId, Deadline, DialFault, DialId, Ending, Event, Frame, Frames, GroupId, Input,
     Instant, Nonces, Now, Output, PeerId, Role, Source, control, envelope, header, history,
@@ -180,7 +180,7 @@ impl Runtime {
         self.bridge_dials.clear();
         self.has_served = false;
         let losses = self.node.losses().collect();
-        let stamps = self.node.stamps();
+        let stamps = self.node.internals().stamps();
         let stored = self
             .archive
             .restart(self.node.stored_messages(), losses, stamps);

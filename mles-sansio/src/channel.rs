@@ -40,9 +40,9 @@ pub(crate) struct Channel {
     pub(crate) history: History,
     /// The last sequence number that this node assigned on the channel.
     pub(crate) seq: u64,
-    /// The highest position assigned or received: the last activity.
+    /// The highest time stamp assigned or received: the last activity.
     pub(crate) last_ts: u64,
-    /// The highest position that this node assigned.
+    /// The highest time stamp that this node assigned.
     pub(crate) own_ts: u64,
     /// What other nodes accepted and this node has received (S1.1).
     pub(crate) versions: VersionVector,
@@ -210,7 +210,7 @@ impl Channel {
         let evicted =
             Vec::from_iter(evicted.filter(|entry| self.history.get(entry.order()).is_none()));
 
-        // J2.9: leave out the announcements of those of whom nothing else is left.
+        // J2.9: leave out old announcements of uids that have neither a session nor a stored message.
         let may_be_member = |uid: &Name| self.ext_is_bridged() || self.members.has_session_of(uid);
         let mut obsolete = Obsolete(
             self.history

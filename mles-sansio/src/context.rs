@@ -51,7 +51,7 @@ impl Context {
         }
     }
 
-    /// Begins a step at this time. An extension replaces a wall clock that is not set.
+    /// Begins a step at this time. Only an extension can replace its wall clock.
     #[inline]
     pub(crate) fn set_time(&mut self, now: Now) {
         self.now = self.ext_observe(now);

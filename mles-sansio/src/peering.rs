@@ -40,7 +40,7 @@ const PATH_MAX: usize = 64;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Peering {
     pub(crate) links: Links,
-    /// The nodes above, root first. In a ring, the rest of it (R1.2).
+    /// The nodes above, root first. In a ring, the other nodes of the ring (R1.2).
     path: Vec<NodeId>,
     dialer: Dialer,
     dialed: Option<Dialed>,
@@ -129,8 +129,8 @@ impl Peering {
             return link.ext_add_part(frame);
         }
         let Some(parsed) = link_frame::parse(frame) else {
-            // A frame that no extension knows either is a violation (F1.4).
-            return self.links.ext_handle_unknown_frame(cx, conn, frame);
+            let is_known = self.links.ext_handle_unknown_frame(cx, conn, frame)?;
+            return is_known.then_some(()).ok_or(Violation::LinkFrame); // F1.4
         };
 
         let sender = match &parsed {

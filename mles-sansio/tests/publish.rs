@@ -5,7 +5,7 @@ use std::time::Duration;
 use mles_sansio::access::{Channels, Denial, Rights, Rule};
 use mles_sansio::envelope::{self, Enveloped};
 use mles_sansio::publish::{Caller, Published, Rejection};
-use mles_sansio::{EntryId, Event, Frame, Input, Key, Output, header};
+use mles_sansio::{EntryId, Event, Frame, Input, Key, Output};
 
 use crate::common::{self, World, broadcasts, closing, open_peering, open_peering_with, text_of};
 use crate::links::harness::{A, sent_to};

@@ -255,7 +255,12 @@ export class MessageView {
     clearInterval(this.#progressTimer);
     this.element.dataset.sending = state;
     this.element.append(line);
-    const key = state === 'pending' && isAtRisk ? 'notStored' : state === 'refused' ? 'messageRefused' : state;
+    const key =
+      state === 'pending' && isAtRisk
+        ? 'notStored'
+        : state === 'refused'
+          ? 'messageRefused'
+          : state;
     line.textContent = state === 'sent' ? '' : t(key, bytesText(entry.size));
     if (state === 'doubt') action('resend', 'sendAgain');
     if (item === undefined) return;

@@ -4,7 +4,7 @@
 pub mod client_trust;
 #[cfg_attr(
     not(feature = "programs"),
-    expect(dead_code, reason = "only pins need the key")
+    expect(dead_code, unreachable_pub, reason = "only pins need the key")
 )]
 mod der;
 pub mod pem;

@@ -1,16 +1,16 @@
 //! A peer with the extensions for history, prefixes and repair. Its frames are well-formed, but need not be true.
 
-use arbitrary::{Arbitrary};
-use mles_sansio::{ConnId, EntryId, Event, Frame, NodeId, PeerId};
+use arbitrary::Arbitrary;
 use mles_sansio::history::{Deletion, IdRange, Loss};
-use mles_sansio::unstable::history_frame::{HistoryFrame};
+use mles_sansio::unstable::history_frame::HistoryFrame;
 use mles_sansio::unstable::link_frame::{Label, LabelFields, LinkFrame};
 use mles_sansio::unstable::prefix_frame::{PrefixFrame, Prefixes};
+use mles_sansio::{ConnId, EntryId, Event, Frame, NodeId, PeerId};
 use serde_json::{Value, json};
 
-use crate::link::{hello};
-use crate::runtime::{Runtime, START};
 use super::{Name, Size};
+use crate::link::hello;
+use crate::runtime::{Runtime, START};
 
 const UID: NodeId = NodeId(0xd << 80);
 
@@ -69,7 +69,14 @@ impl Message {
     }
 
     fn frames(self, channel: Name, size: usize) -> Vec<Frame> {
-        let label = Label {uid: "b".into(), channel: channel.0.into(), origin: UID, seq: self.id().number, ts: self.ts(), ext: LabelFields::default()};
+        let label = Label {
+            uid: "b".into(),
+            channel: channel.0.into(),
+            origin: UID,
+            seq: self.id().number,
+            ts: self.ts(),
+            ext: LabelFields::default(),
+        };
         vec![label.compose(), Frame::binary(vec![0; size])]
     }
 
@@ -130,7 +137,12 @@ impl PeerStep {
                 repair(1, handshake)
             }
             Self::Read => return Vec::new(),
-            Self::Join(channel) => LinkFrame::Join {uid: UID, channel: channel.0.into(), have: Default::default(), ext:  None}
+            Self::Join(channel) => LinkFrame::Join {
+                uid: UID,
+                channel: channel.0.into(),
+                have: Default::default(),
+                ext: None,
+            }
             .compose(),
             Self::Done(channel) => LinkFrame::Done {
                 uid: UID,

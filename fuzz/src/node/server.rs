@@ -259,7 +259,7 @@ impl ServerStep {
                 let after = after.and_then(|choice| archived(runtime, choice));
                 let cursor =
                     after.map(|(channel, record)| Cursor::of(&channel, record.id(), record.ts));
-                let header = feed::compose_header(
+                let header = mles_sansio::unstable::compose_header(
                     (NAMES[0], inputs::key(key.0).as_ref()),
                     &list,
                     Some(last.into()),

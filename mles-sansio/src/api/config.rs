@@ -13,7 +13,8 @@ use crate::types::{Key, Name};
 /// (section "Limits").
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Config {
-    /// Shared key that clients prove in `auth`. Without a key, everybody may join (A2.1, A2.3).
+    /// Shared key that clients prove in `auth`. Without a key, `auth` is optional. If it is present, it must
+    /// match the empty key (A2.1, A2.3).
     pub key: Option<Key>,
     /// Whether the runtime decides who joins. The node emits
     /// [`control::Output::Decide`](crate::control::Output::Decide) for each valid header. Keys and

@@ -57,6 +57,7 @@ impl Channel {
             uid: message.uid,
             frame: message.frame,
         };
+        // Without extensions, a record is its entry.
         let record = ext.ext_record(entry, &message.ext, config);
         Ok(self.store_accepted(record, config, message.ext))
     }

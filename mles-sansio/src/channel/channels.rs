@@ -35,7 +35,7 @@ pub(crate) struct Channels {
     /// The lower bound for the sequence numbers of new channels. Other nodes may remember those of
     /// deleted channels (S2.3).
     pub(super) seq_floor: u64,
-    /// The highest position that this node has assigned on a deleted channel.
+    /// The highest time stamp that this node has assigned on a deleted channel.
     pub(super) ts_floor: u64,
     /// The logical clock of all histories.
     clock: u64,
@@ -175,7 +175,7 @@ impl Channels {
     pub(crate) fn origin_limit(&self, id: GroupId, config: &Config) -> usize {
         let part = (config.history_bytes / VERSIONS_PART).max(VERSIONS_MIN);
         let most = config.peering.origins;
-        // S2.2: only a full budget limits the origins of a channel.
+        // S2.2: below the budget, only the configured limit applies.
         if self.versions_cost < part {
             return most;
         }

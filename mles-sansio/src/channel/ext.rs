@@ -96,7 +96,7 @@ impl Config {
 }
 
 impl Channels {
-    pub(super) fn ext_prepare(&mut self, channel: &mut Channel) {
+    pub(super) fn ext_prepare(&self, channel: &mut Channel) {
         channel.ext.is_personal = is_personal(&channel.name);
         channel.ext.observers = self.observers_of_new(&channel.name);
         channel.history.ext.losses.inherited = self.ext.forgotten.inheritance(&channel.name);
@@ -211,7 +211,7 @@ impl Waiting {
         self.evicted_after(0)
     }
 
-    /// The other evicted entries, which are kept only for members that have waited longer.
+    /// The entries that were evicted before this member began to wait.
     pub(in crate::channel) fn evicted_before(&self, conn: ConnId) -> impl Iterator<Item = &Record> {
         self.0.iter().flat_map(move |waits| {
             let count = waits.members.get(&conn).copied().unwrap_or(usize::MAX);
@@ -226,6 +226,25 @@ impl Waiting {
             for (_, record) in waits.evicted.values_mut() {
                 record.take_if(|it| range.contains(it.id()));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// V9.20
+    #[test]
+    fn an_origin_and_its_padded_id_share_their_numbers() {
+        let padded = NodeId(0xa << 80);
+        let full = NodeId(padded.0 + 7);
+        for (known, arriving) in [(padded, full), (full, padded)] {
+            let mut vector = VersionVector::default();
+            vector.record(known, 2, 1, 256);
+            assert!(vector.contains(arriving, 2, 1));
+            assert!(!vector.contains(arriving, 3, 1));
+            assert!(!vector.contains(NodeId(0x9 << 80), 2, 1));
         }
     }
 }

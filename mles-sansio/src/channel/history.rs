@@ -222,8 +222,8 @@ impl History {
         })
     }
 
-    /// Announcements of those of whom nothing else is left, by uid (J2.9). `limit` is that of
-    /// [`Bounds`].
+    /// The announcements of uids that have neither a session nor a stored message, if at least half of
+    /// `limit` messages follow them (J2.9).
     pub(crate) fn obsolete_announcements(
         &self,
         limit: usize,

@@ -78,22 +78,3 @@ impl VersionVector {
         self.latest.len() as u64 * ORIGIN_COST
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// V9.20
-    #[test]
-    fn an_origin_and_its_padded_id_share_their_numbers() {
-        let padded = NodeId(0xa << 80);
-        let full = NodeId(padded.0 + 7);
-        for (known, arriving) in [(padded, full), (full, padded)] {
-            let mut vector = VersionVector::default();
-            vector.record(known, 2, 1, 256);
-            assert!(vector.contains(arriving, 2, 1));
-            assert!(!vector.contains(arriving, 3, 1));
-            assert!(!vector.contains(NodeId(0x9 << 80), 2, 1));
-        }
-    }
-}

@@ -38,7 +38,9 @@ impl Context {
     /// The time until a channel expires whose last entry has this time stamp.
     fn time_left(&self, ts: u64) -> u64 {
         let expires = ts.saturating_add(micros(self.config.history_expiry));
-        self.ext_time_left(ts, expires.saturating_sub(self.now.unix))
+        let left = expires.saturating_sub(self.now.unix);
+        // An extension adds time if the clock has jumped. Otherwise this returns `left`.
+        self.ext_time_left(ts, left)
     }
 
     /// Arms the timer for the channel that was unused longest, if there is one.

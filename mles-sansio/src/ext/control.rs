@@ -262,7 +262,7 @@ pub struct ChannelInfo {
     pub bytes: u64,
 }
 
-/// An item of [`Node::slowed_senders`](crate::Node::slowed_senders).
+/// An item of [`Internals::slowed_senders`](crate::unstable::Internals::slowed_senders).
 ///
 /// [Unstable](crate::unstable).
 #[derive(Clone, Debug, PartialEq, Eq)]

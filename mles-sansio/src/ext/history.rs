@@ -102,7 +102,6 @@ pub use retention::{Retention, Retentions};
 pub use rows::{Hole, HoleKind, MemoryRows, Position, Rows, Scan};
 pub use stored::{Restored, StoredState};
 
-// Only the server's own storage uses these items. They can change in any version.
 pub(crate) use fetch::{FETCH_BYTES, Survey};
 pub(crate) use repair::{Copies, Merge, RepairStatus, Tombstone};
 pub(crate) use stored::{StoredStamps, TimeNote};
@@ -218,7 +217,7 @@ pub enum Input {
     ///
     /// [Unstable](crate::unstable).
     Copied(FetchId, Option<Box<Merge>>),
-    /// Cancels a caller's upload if it is open. [`Node::upload_state`](crate::Node::upload_state) has the result (Q6.2).
+    /// Cancels a caller's upload if it is open. [`Internals::upload_state`](crate::unstable::Internals::upload_state) has the result (Q6.2).
     ///
     /// [Unstable](crate::unstable).
     CancelUpload(Box<Caller>),

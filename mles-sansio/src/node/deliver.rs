@@ -10,8 +10,8 @@ use crate::types::{ConnId, GroupId, NodeId};
 use crate::wire::header;
 
 impl Node {
-    /// Joins a channel: replay, membership, announcement, in this order. Thus nothing is lost,
-    /// repeated or reordered between history and live messages (J2.3).
+    /// Records a member, starts its replay or its wait, and announces it at once. Live delivery begins
+    /// with the replay, so nothing is lost, repeated or reordered between the two (J2.3).
     pub(super) fn join(&mut self, mut joiner: Joiner) {
         let conn = joiner.conn;
         let uid = joiner.uid.clone();

@@ -185,7 +185,7 @@ impl Peering {
         let is_below = handshake.path.contains(&cx.node_id);
         let is_needed = self.needs_link(cx, handshake.uid, root);
         let is_wanted = is_needed && !is_below && self.dialer.is_listed(peer);
-        if is_below || !is_needed && self.keeps_apart(cx, root) {
+        if is_below || !is_needed && self.needs_no_merge(cx, root) {
             self.dialer.mark_same_tree(&mut self.situation(cx), peer);
         }
 

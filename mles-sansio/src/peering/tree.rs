@@ -10,7 +10,7 @@ use crate::types::{ConnId, NodeId, Violation};
 
 impl Peering {
     /// Whether a tree with this root is this node's own, or remains apart from it.
-    pub(super) fn keeps_apart(&self, cx: &Context, root: NodeId) -> bool {
+    pub(super) fn needs_no_merge(&self, cx: &Context, root: NodeId) -> bool {
         root == self.root(cx.node_id) || self.ext_stays_apart(cx, root)
     }
 
@@ -23,7 +23,7 @@ impl Peering {
         if self.links.is_turning() {
             return false;
         }
-        self.ext_prefers(peer) || !self.keeps_apart(cx, root) // G1.3
+        self.ext_prefers(peer) || !self.needs_no_merge(cx, root) // G1.3
     }
 
     /// Makes a link the upstream. A former upstream link is turned (G1.3).
@@ -90,7 +90,7 @@ impl Peering {
             path.push(link.node_id);
         }
 
-        // R1.2: a path that contains this node shows a ring. The path is then the rest of the ring.
+        // R1.2: a path that contains this node shows a ring. It then lists the other nodes of the ring.
         if let Some(own) = path.iter().rposition(|node| *node == cx.node_id) {
             path.drain(..=own);
             // R1.3: the node with the highest id cuts the ring.

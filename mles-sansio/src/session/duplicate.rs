@@ -67,9 +67,9 @@ impl Sessions {
         self.session(incumbent)?.newcomer
     }
 
-    /// Something arrived from an incumbent for which a newcomer waits. A pong settles the claim.
-    /// Anything else only shows that the session was alive, as it may have been sent before a close
-    /// (J1.3, J1.4).
+    /// Something arrived from an incumbent for which a newcomer waits. A pong refuses the newcomer at
+    /// once. Anything else may have been sent before a close, so it refuses the newcomer only at the
+    /// deadline, unless the incumbent leaves first (J1.3, J1.4).
     pub(super) fn incumbent_heard(&mut self, cx: &mut Context, incumbent: ConnId, pong: bool) {
         let Some(newcomer) = self.newcomer_of(incumbent) else {
             return;

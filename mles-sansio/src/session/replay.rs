@@ -34,7 +34,7 @@ impl Sessions {
         seq_at_join: u64,
         ext: ext::Extensions,
     ) {
-        // There is always a plan, unless an extension first sends older messages and continues later.
+        // Without extensions, this always returns `Some`. An extension may first send older messages.
         if let Some(ext) = self.ext_plan_replay(cx, conn, seq_at_join, ext) {
             self.replay_window(cx, conn, seq_at_join, ext);
         }

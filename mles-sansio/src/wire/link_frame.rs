@@ -42,7 +42,7 @@ pub enum LinkFrame {
         /// What the extensions add.
         ext: ext::Start,
     },
-    /// The upper end has sent all messages that the lower end lacked (S3.1).
+    /// The upper end has sent those of its messages that the lower end lacked (S3.1).
     Done {
         /// The sender.
         uid: NodeId,

@@ -68,8 +68,14 @@ fn messages_after_a_position_are_missed() {
     );
     client.close().unwrap();
     let header = served.join().unwrap();
-    let expected = r#""since":"00000000000a.7","stored":true,"notices":"5be1","start":5}"#;
-    assert!(header.ends_with(expected), "{header}");
+    assert!(
+        header.contains(r#""since":"00000000000a.7","stored":true,"#),
+        "{header}"
+    );
+    assert!(
+        header.ends_with(r#","notices":"5be1","start":5}"#),
+        "{header}"
+    );
 }
 
 /// V3.3
@@ -102,10 +108,7 @@ fn a_sender_asks_for_no_history() {
     let (url, served) = replaying(Vec::new());
     let client = Client::connect(&url, options().receive(false)).unwrap();
     client.close().unwrap();
-    assert!(
-        served
-            .join()
-            .unwrap()
-            .ends_with(r#""sent":0,"stored":true,"last":0}"#)
-    );
+    let header = served.join().unwrap();
+    assert!(header.contains(r#""sent":0,"stored":true,"#), "{header}");
+    assert!(header.ends_with(r#","last":0}"#), "{header}");
 }

@@ -79,7 +79,7 @@ impl Channel {
 
     #[inline]
     pub(crate) fn ext_stamp(
-        &mut self,
+        &self,
         record: &mut Record,
         loss: Option<Mark>,
         counters: Counters<'_>,

@@ -168,7 +168,7 @@ pub struct Copies {
     pub(crate) supply: Supply,
 }
 
-/// How far the archive is compared with that of a linked peer. See [`Node::repairs`](crate::Node::repairs).
+/// How far the archive is compared with that of a linked peer. See [`Internals::repairs`](crate::unstable::Internals::repairs).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct RepairStatus {

@@ -29,7 +29,7 @@ pub struct StoredState {
     /// [Unstable](crate::unstable).
     pub time: StoredTime,
     /// With this value, a feed gets late messages even after a restart (Z3.5). The runtime stores
-    /// [`Node::stamps`](crate::Node::stamps) with its first write, and again after the shutdown. An
+    /// [`Internals::stamps`](crate::unstable::Internals::stamps) with its first write, and again after the shutdown. An
     /// archive also has to implement [`Rows::scan_late`](super::Rows::scan_late) and
     /// [`Rows::removed_stamp`](super::Rows::removed_stamp).
     ///
@@ -78,7 +78,7 @@ pub struct Restored {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct StoredStamps {
-    /// The last stored result of [`Node::stamps`](crate::Node::stamps). It is empty if no run has stored one.
+    /// The last stored result of [`Internals::stamps`](crate::unstable::Internals::stamps). It is empty if no run has stored one.
     pub state: String,
     /// Whether its run has had a failure, or has ended without storing the result from after its shutdown.
     pub is_outdated: bool,

@@ -72,12 +72,9 @@ impl Node {
         match sender {
             Sender::Joiner(_) => {}
             Sender::Ext(super::Sender::Uploader(_)) => {
-                sessions.send_upload_receipt(cx, author, record)
-            } // Q6.3
-            Sender::Session(_)
-            | Sender::Link(_)
-            | Sender::Ext(super::Sender::Bridge(_))
-            | Sender::Ext(super::Sender::Caller) => {
+                sessions.send_upload_receipt(cx, author, record) // Q6.3
+            }
+            Sender::Session(_) | Sender::Link(_) | Sender::Ext(_) => {
                 sessions.send_receipt(cx, author, record); // E3.1
             }
         }

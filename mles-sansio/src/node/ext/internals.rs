@@ -33,7 +33,7 @@ impl<'a> Internals<'a> {
         channel.is_some_and(|it| it.history.get(record.order()).is_some())
     }
 
-    /// Whether [`Input::Kick`] with this filter would close a session. A feed is on each channel that it reads.
+    /// Whether [`Input::Kick`](crate::control::Input::Kick) with this filter would close a session. A feed is on each channel that it reads.
     #[must_use]
     pub fn is_selected(self, filter: &Filter, session: &SessionInfo) -> bool {
         self.0.sessions.is_selected(filter, session)

@@ -15,7 +15,7 @@ pub struct StoredAt {
 }
 
 impl Node {
-    /// Turns on [`Config::store_history`] in a node that exists already.
+    /// Turns on [`Config::store_history`](crate::Config::store_history) in a node that exists already.
     pub fn begin_storing(&mut self) {
         self.cx.config.store_history = true;
     }

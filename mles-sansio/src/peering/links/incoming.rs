@@ -37,7 +37,7 @@ impl Links {
         };
         let record = label.ext.ext_record(entry);
 
-        let is_ahead = label.ts > link.latest_position(cx);
+        let is_ahead = label.ts > link.ts_max(cx);
         if !is_ahead {
             cx.ext_raise_counter(label.ts);
         }
@@ -83,12 +83,13 @@ impl Links {
                 .ext_count_message(cx, (conn, group), sync, &self.ext, &record);
         }
 
-        let extras = self.ext_before_accepting(cx, conn, group, &record);
+        let reports_losses = link.ext_reports_losses();
+        let was_lost = self.ext_check_losses(cx, conn, group, &record, reports_losses);
         let Some(accepted) = accept_from_link(cx, group, record) else {
             cx.out.stats.link_duplicates += 1;
             return Ok(None);
         };
-        self.ext_after_accepting(cx, conn, &name, extras);
+        self.ext_after_accepting(cx, conn, &name, was_lost);
 
         cx.out.stats.link_accepted += 1;
         cx.out.stats.link_recovered += u64::from(recovering);

@@ -173,7 +173,7 @@ impl Links {
         Ok(())
     }
 
-    /// The upper end has sent everything that this node lacked (S3.1).
+    /// The upper end has sent what it can. It may still be waiting for its own upstream (S3.1, S3.2).
     pub(crate) fn handle_done(
         &mut self,
         cx: &mut Context,

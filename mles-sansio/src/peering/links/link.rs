@@ -40,7 +40,7 @@ pub(crate) struct Link {
     pub(crate) keep_alive_at: Instant,
     /// When the answer to this node's turn is due (G1.7). `None` if no turn is unanswered.
     pub(crate) turn_deadline: Option<Instant>,
-    /// The header of a message whose payload is the next frame.
+    /// The label of a message whose payload is the next frame.
     pub(crate) awaited_payload: Option<Label>,
     /// Channels that are joined on the link, or will be.
     pub(crate) channels: BTreeMap<GroupId, ChannelSync>,
@@ -131,7 +131,7 @@ impl Link {
     }
 
     /// The latest time stamp that may pass this link (F1.6).
-    pub(crate) fn latest_position(&self, cx: &Context) -> u64 {
+    pub(crate) fn ts_max(&self, cx: &Context) -> u64 {
         self.ext_latest_position()
             .unwrap_or(cx.now.unix.saturating_add(AHEAD_MAX))
     }

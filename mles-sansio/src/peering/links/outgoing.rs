@@ -48,7 +48,7 @@ impl Links {
             }
         }
 
-        // The queued channels take turns.
+        // Serve the queued channels in rotation.
         let mut channels = 0;
         while !batch.is_full()
             && channels < BATCH_CHANNELS
@@ -69,13 +69,7 @@ impl Links {
     }
 
     /// Adds the frames that belong to no channel, such as the path.
-    fn write_control(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        path: &[NodeId],
-        batch: &mut Batch,
-    ) {
+    fn write_control(&mut self, cx: &Context, conn: ConnId, path: &[NodeId], batch: &mut Batch) {
         let uid = cx.node_id;
         let path_frame = |turn| LinkFrame::Path {
             uid,
@@ -187,8 +181,9 @@ impl Links {
         if self.write_joins(cx, (conn, group), batch) == Messages::MustWait {
             return;
         }
+        // Without extensions, this returns `MayFollow`. An extension may first send older messages.
         if self.ext_write_archived(cx, (conn, group), batch) == Messages::MustWait {
-            return; // An extension sends older messages from the archive first.
+            return;
         }
 
         let link = self.by_conn.get_mut(&conn).expect(EXISTS);
@@ -259,7 +254,7 @@ impl Link {
     /// most half of `BATCH_FRAMES`, so that other channels get their share.
     #[inline]
     fn write_messages(&mut self, cx: &mut Context, group: GroupId, batch: &mut Batch) -> Rest {
-        let latest = self.latest_position(cx);
+        let latest = self.ts_max(cx);
         let sync = self.channels.get_mut(&group).expect(EXISTS);
         let channel = cx.channels.get(group).expect(EXISTS);
         self.ext.ext_write_losses(cx, group, sync, batch);

@@ -56,7 +56,7 @@ impl LinkFrame {
 }
 
 impl Label {
-    /// Composes the header of a message.
+    /// Composes the label of a message.
     #[must_use]
     pub fn compose(&self) -> Frame {
         let (uid, channel) = (quoted(&self.uid), quoted(&self.channel));

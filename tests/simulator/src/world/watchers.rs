@@ -1,6 +1,6 @@
 //! Scripts that poll with `?since=`, and feeds that resume from a cursor, as ntfy's clients do.
 
-use mles_sansio::feed::{self, Cursor, List};
+use mles_sansio::feed::{Cursor, List};
 use mles_sansio::{EntryId, Role};
 use serde_json::Value;
 

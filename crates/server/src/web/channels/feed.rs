@@ -4,7 +4,7 @@ use mles_common::feed_list;
 use mles_connection::admission::Accepted;
 use mles_connection::reader::Reader;
 use mles_sansio::access::Rights;
-use mles_sansio::feed::{self, Cursor, List};
+use mles_sansio::feed::{Cursor, List};
 use mles_sansio::publish::Caller;
 use mles_sansio::{Frame, HEADER_MAX};
 

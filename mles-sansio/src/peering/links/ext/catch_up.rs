@@ -233,7 +233,7 @@ impl Link {
     /// Sends an answer, and decides how its channel continues.
     fn finish_turn(&mut self, cx: &mut Context, turn: Turn, batch: &mut Batch) -> Option<()> {
         let (group, mut answer) = (turn.group, turn.answer?);
-        let latest = self.latest_position(cx); // F1.6
+        let latest = self.ts_max(cx); // F1.6
         let (sync, channel) = (self.channels.get_mut(&group)?, cx.channels.get(group)?);
         if let Some(ahead) = answer.messages.iter().position(|it| it.record.ts > latest) {
             answer.messages.truncate(ahead);

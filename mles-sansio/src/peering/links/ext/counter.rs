@@ -55,11 +55,7 @@ impl Link {
 
     pub(crate) fn peer_clock(&self, cx: &Context) -> PeerClock {
         let elapsed = cx.now.mono.micros_since(self.clocks_read_at);
-        let waiting = cx
-            .ext
-            .clock
-            .counter()
-            .saturating_sub(self.latest_position(cx));
+        let waiting = cx.ext.clock.counter().saturating_sub(self.ts_max(cx));
         PeerClock {
             node: self.node_id,
             lead: (self.peer_clock + elapsed).wrapping_sub(cx.now.unix) as i64,

@@ -103,7 +103,7 @@ impl Links {
             return None;
         }
         // V5.3: F1.6 holds back only the messages that are far ahead, and not their losses.
-        if loss.ts > self.by_conn.get(&conn)?.latest_position(cx) {
+        if loss.ts > self.by_conn.get(&conn)?.ts_max(cx) {
             loss.ts = loss.ts.min(cx.ext.clock.counter());
         }
         let previous = channel.versions.latest_ts(loss.origin);

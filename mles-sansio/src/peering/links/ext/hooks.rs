@@ -43,7 +43,7 @@ impl Links {
         self.add_effect(Effect::LinkOpened);
     }
 
-    pub(crate) fn ext_close(&mut self, cx: &mut Context, link: &mut Link) {
+    pub(crate) fn ext_close(&mut self, cx: &Context, link: &mut Link) {
         if let Some(repair) = link.ext.repair.take() {
             self.close_repair(cx, *repair);
         }
@@ -78,15 +78,18 @@ impl Links {
         cx: &Context,
         group: GroupId,
         channel: &Channel,
-    ) -> Vec<Instant> {
-        let mut times = Vec::from_iter(self.ext_matched_until(cx, group, channel));
-        if let SurveyState::Requested(deadline) = channel.ext.archive.survey {
-            times.push(deadline);
-        }
-        times
+    ) -> impl Iterator<Item = Instant> + use<> {
+        let survey = if let SurveyState::Requested(deadline) = channel.ext.archive.survey {
+            Some(deadline)
+        } else {
+            None
+        };
+        survey
+            .into_iter()
+            .chain(self.ext_matched_until(cx, group, channel))
     }
 
-    pub(crate) fn ext_note_channels_removed(&mut self, cx: &mut Context, conn: ConnId) {
+    pub(crate) fn ext_note_channels_removed(&mut self, cx: &Context, conn: ConnId) {
         if let Some(link) = self.by_conn.get_mut(&conn) {
             link.ext.catch_ups.clear();
             link.ext.names = link.ext.names.take().map(|_| Default::default());
@@ -98,7 +101,7 @@ impl Links {
     #[inline]
     pub(crate) fn ext_after_accepting(
         &mut self,
-        cx: &mut Context,
+        cx: &Context,
         conn: ConnId,
         channel: &Name,
         was_lost: bool,
@@ -106,22 +109,6 @@ impl Links {
         if was_lost {
             self.compare_again(cx, conn, channel);
         }
-    }
-
-    /// Returns whether the channel had lost this message.
-    #[inline]
-    pub(crate) fn ext_before_accepting(
-        &mut self,
-        cx: &mut Context,
-        conn: ConnId,
-        group: GroupId,
-        record: &Record,
-    ) -> bool {
-        let reports_losses = self
-            .by_conn
-            .get(&conn)
-            .is_some_and(|link| link.ext.deletions.is_some());
-        self.check_losses(cx, conn, group, record, reports_losses)
     }
 
     /// A channel that is joined only because it has history is left when that history is evicted
@@ -168,6 +155,11 @@ impl Link {
     #[inline]
     pub(crate) fn ext_has_foreign_dates(&self) -> bool {
         self.ext_shares_counter() || self.node_id.is_backbone()
+    }
+
+    #[inline]
+    pub(crate) fn ext_reports_losses(&self) -> bool {
+        self.ext.deletions.is_some()
     }
 
     pub(crate) fn ext_is_paused(&self) -> bool {

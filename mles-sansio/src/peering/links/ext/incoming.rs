@@ -25,7 +25,7 @@ impl Link {
 impl Links {
     /// Notes the numbers that a message skips. Returns whether repair counts the message itself as lost.
     #[inline]
-    pub(crate) fn check_losses(
+    pub(crate) fn ext_check_losses(
         &mut self,
         cx: &mut Context,
         conn: ConnId,

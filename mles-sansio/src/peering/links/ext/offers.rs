@@ -65,14 +65,16 @@ impl Links {
     }
 
     /// Handles a frame that is valid only if both handshakes have announced its extension.
+    ///
+    /// Returns whether an extension knows the frame.
     pub(crate) fn ext_handle_unknown_frame(
         &mut self,
         cx: &mut Context,
         conn: ConnId,
         frame: &Frame,
-    ) -> Result<(), Violation> {
+    ) -> Result<bool, Violation> {
         let Some(link) = self.by_conn.get(&conn) else {
-            return Ok(());
+            return Ok(true);
         };
         let check = |sender| {
             (sender == link.node_id)
@@ -83,7 +85,7 @@ impl Links {
         if let Some((sender, parsed)) = history {
             check(sender)?;
             self.handle_history_frame(cx, conn, parsed);
-            return Ok(());
+            return Ok(true);
         }
         if let Some((sender, parsed)) = link
             .ext
@@ -92,11 +94,13 @@ impl Links {
             .and_then(|_| RepairFrame::parse(frame))
         {
             check(sender)?;
-            return self.handle_repair_frame(cx, conn, parsed);
+            return self.handle_repair_frame(cx, conn, parsed).map(|()| true);
         }
         let parsed = PrefixFrame::parse(frame).filter(|_| link.ext.names.is_some()); // Z5.1
-        let (sender, parsed) = parsed.ok_or(Violation::LinkFrame)?; // F1.4
+        let Some((sender, parsed)) = parsed else {
+            return Ok(false);
+        };
         check(sender)?;
-        self.handle_prefix_frame(cx, conn, parsed)
+        self.handle_prefix_frame(cx, conn, parsed).map(|()| true)
     }
 }

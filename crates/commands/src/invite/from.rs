@@ -4,7 +4,6 @@ use jiff::Timestamp;
 use mles_common::io::text::unquoted;
 use mles_server::base::terminal::say;
 use mles_server::base::time;
-use mles_server::history::contents;
 use mles_server::operate::control::{Client, Location};
 use mles_server::settings::Settings;
 
@@ -36,17 +35,26 @@ pub(crate) fn take_position(
         highest = server.counter().map_err(failed)?.max(highest);
         warn_of_missing_peers(server);
     }
-    if let Some(file) = settings
-        .history
-        .file
-        .as_ref()
-        .filter(|_| servers.is_empty())
-    {
-        highest = contents::highest_position(file).map_err(failed)?;
+    if servers.is_empty() {
+        highest = highest_stored(settings).map_err(failed)?;
     }
 
     // The clock alone is no position, because the counter may be ahead of it.
     Ok(from.take_if(|_| highest > 0).map(|_| highest.max(now)))
+}
+
+/// The highest position in the history file, or 0 without one.
+#[cfg(feature = "history")]
+fn highest_stored(settings: &Settings) -> Result<u64, String> {
+    let file = settings.history.file.as_ref();
+    file.map_or(Ok(0), |file| {
+        mles_server::history::contents::highest_position(file)
+    })
+}
+
+#[cfg(not(feature = "history"))]
+fn highest_stored(_: &Settings) -> Result<u64, String> {
+    Ok(0)
 }
 
 /// Only a link tells a server how far the counter of its peer has got.

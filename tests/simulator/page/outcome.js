@@ -20,14 +20,22 @@ function placeOf({ name, home, isUp, upstream }, before) {
 function messagesOf(now, before) {
   /** @type {Map<number, string[]>} */
   const groups = new Map();
+  /** @type {string[]} */
+  const restarted = [];
   for (const [key, { name, count, isUp }] of Object.entries(now)) {
+    // What a server held while it was down is unknown here, so a difference would be a guess.
+    if (before[key]?.isUp === false && isUp && !now[key].home) {
+      restarted.push(`${name} holds ${counted(count, 'message')}`);
+      continue;
+    }
     const gain = count - (before[key]?.count ?? 0);
     if (gain && isUp) groups.set(gain, [...(groups.get(gain) ?? []), name]);
   }
-  return [...groups].map(([gain, names]) => {
+  const differences = [...groups].map(([gain, names]) => {
     const verb = `${names.length > 1 ? 'have' : 'has'} ${gain > 0 ? 'gained' : 'lost'}`;
     return `${list.format(names)} ${verb} ${counted(Math.abs(gain), 'message')}`;
   });
+  return [...restarted, ...differences];
 }
 
 /** @type {(run: Run, change: number) => string} */

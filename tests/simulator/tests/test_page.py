@@ -166,6 +166,23 @@ class Page(unittest.TestCase):
             heights = self.each("#stage .name", "element.getBoundingClientRect().height")
             self.assertGreater(min(heights), 12)
 
+    def test_a_scene_plays_on_the_screen_of_a_phone(self) -> None:
+        self.browser.call("Emulation.setDeviceMetricsOverride", width=360, height=740, deviceScaleFactor=2, mobile=True)
+        self.addCleanup(self.browser.call, "Emulation.clearDeviceMetricsOverride")
+        self.choose(1)
+        self.browser.evaluate("scrollTo(0, 0); document.querySelector('#next').click()")
+        self.assertGreaterEqual(self.each("#guide", "element.getBoundingClientRect().top")[0], -1)
+        self.assertLessEqual(self.each("#stage", "element.getBoundingClientRect().bottom")[0], 740)
+
+    def test_a_restarted_server_has_not_gained_what_it_had(self) -> None:
+        self.choose(5)
+        self.edit("crash", target=1)
+        self.play()
+        self.edit("start", target=1)
+        outcome = self.await_outcome("start")
+        self.assertIn("Server 1 holds one message", outcome)
+        self.assertNotIn("gained", outcome)
+
     def test_the_mouse_skips_through_every_scene(self) -> None:
         for number in range(1, 6):
             self.choose(number)

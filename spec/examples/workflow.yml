@@ -29,11 +29,8 @@ jobs:
           # Remove this line if you have no state machine. The simulator requires peering.
           kit/mles-simulator --seeds 0..200 --node "$STATE_MACHINE" --junit simulator.xml
 
-          # Remove these lines if you have no server.
-          sh -c "exec $SERVER" &
-          trap 'kill $!' EXIT
-          timeout 60 bash -c "until : < /dev/tcp/localhost/$SERVER_PORT; do sleep 1; done"
-          kit/mles-conformance "wss://localhost:$SERVER_PORT" --insecure --goal interoperable --junit server.xml
+          # Remove this line if you have no server.
+          kit/mles-conformance "wss://localhost:$SERVER_PORT" --insecure --start "$SERVER" --goal interoperable --junit server.xml
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

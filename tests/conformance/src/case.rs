@@ -24,6 +24,9 @@ pub enum Stop {
     Inconclusive(String),
 }
 
+/// Ends the expectation of a failure that counts even if the case is about something else.
+pub(crate) const IN_A_VALID_SESSION: &str = ", in a valid session that stays open";
+
 impl Stop {
     /// A failure.
     pub fn fail(expected: impl Into<String>, came: impl Into<String>) -> Self {
@@ -37,6 +40,7 @@ impl Stop {
     #[must_use]
     pub fn on_the_way(self) -> Self {
         match &self {
+            Self::Fail { expected, .. } if expected.ends_with(IN_A_VALID_SESSION) => self,
             Self::Fail { expected, came } => Self::Inconclusive(format!(
                 "did not get as far: expected {expected}; came: {came}"
             )),

@@ -11,6 +11,7 @@ mod closing;
 pub mod connection_limit;
 mod devices;
 pub mod files;
+mod framing;
 mod header;
 mod history;
 mod join;
@@ -28,6 +29,7 @@ pub mod send_rate;
 mod slow;
 mod transport;
 mod unjudged;
+mod values;
 
 pub use access::{rules_to_configure, with_rules};
 pub(crate) use closing::{has_code_and_reason, sentence};
@@ -43,6 +45,7 @@ pub fn all() -> Vec<Case> {
     let mut cases = [
         files::cases(),
         transport::cases(),
+        framing::cases(),
         header::cases(),
         auth::cases(),
         join::cases(),

@@ -5,7 +5,8 @@ mod secret;
 use std::io::Write as _;
 use std::process::Stdio;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
@@ -27,6 +28,8 @@ pub(crate) const STARTUP_FACTOR: u32 = 3;
 pub struct ClientTest {
     pub(crate) process: Process,
     lines: Option<Receiver<String>>,
+    /// A thread writes the input, because a client may stop reading while it sends.
+    input: Option<Sender<String>>,
     /// The channel that the client is told to be on.
     pub channel: String,
     /// The name that it is told to have.
@@ -44,6 +47,7 @@ impl ClientTest {
         Self {
             process: Process::new(program),
             lines: None,
+            input: None,
             channel: format!("conformance {} {}", case.clause_id(), random_digits()),
             uid: "alice".into(),
             key: None,
@@ -83,6 +87,16 @@ impl ClientTest {
         variables.extend(secret.as_deref().map(|it| ("MLES_SECRET", it)));
         self.lines =
             Some(process.start("client", &variables, self.key.as_deref(), Stdio::piped())?);
+
+        let stdin = process.child.as_mut().and_then(|it| it.leader.stdin.take());
+        let mut stdin = stdin.ok_or_else(not_running)?;
+        let (input, lines) = channel::<String>();
+        thread::spawn(move || {
+            lines
+                .iter()
+                .try_for_each(|it| stdin.write_all(it.as_bytes()))
+        });
+        self.input = Some(input);
         Ok(())
     }
 
@@ -155,11 +169,9 @@ impl ClientTest {
     pub fn give(&mut self, line: &str) -> Judged {
         self.transcript()
             .add("stdin", Way::Sent, shown(line.as_bytes()));
-        let stdin = self.process.child.as_mut().and_then(|it| it.stdin.as_mut());
-        let written = stdin
-            .ok_or_else(not_running)?
-            .write_all(format!("{line}\n").as_bytes());
-        written.map_err(|error| Stop::fail("the client reads its input", error.to_string()))
+        let input = self.input.as_ref().ok_or_else(not_running)?;
+        let given = input.send(format!("{line}\n"));
+        given.map_err(|_| Stop::fail("the client reads its input", "it has closed its input"))
     }
 
     /// The client's next line is this one.

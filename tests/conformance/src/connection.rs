@@ -1,7 +1,9 @@
 //! A connection below WebSocket: bytes, and the heads of HTTP.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::transcript::{Transcript, Way, shown};
@@ -31,6 +33,32 @@ impl Connection {
     /// The same in this time.
     pub fn send_within(&mut self, bytes: &[u8], what: &str, within: Duration) -> Judged {
         self.transcript.add(&self.who, Way::Sent, what);
+        self.write(bytes, within)
+    }
+
+    /// Sends these bytes in several writes, which end at these offsets.
+    pub(crate) fn send_cut(&mut self, bytes: &[u8], cuts: &[usize], what: &str) -> Judged {
+        /// Long enough that the other end usually reads each piece by itself.
+        const PAUSE: Duration = Duration::from_millis(2);
+        let is_inside = |cut: &usize| (1..bytes.len()).contains(cut);
+        let cuts = BTreeSet::from_iter(cuts.iter().copied().filter(is_inside));
+        let told = match cuts.len() {
+            0 => return self.send(bytes, what),
+            1..=4 => format!("{what} (split after the bytes {cuts:?})"),
+            count => format!("{what} (in {} writes)", count + 1),
+        };
+        self.transcript.add(&self.who, Way::Sent, told);
+
+        let mut start = 0;
+        for cut in cuts {
+            self.write(&bytes[start..cut], self.patience)?;
+            thread::sleep(PAUSE);
+            start = cut;
+        }
+        self.write(&bytes[start..], self.patience)
+    }
+
+    fn write(&mut self, bytes: &[u8], within: Duration) -> Judged {
         self.sent.fetch_add(bytes.len(), Ordering::Relaxed);
         match self.stream.write(bytes, within) {
             Ok(()) => Ok(()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
-use std::process::{Child, Stdio};
+use std::process::Stdio;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -179,7 +179,7 @@ impl DialerTest {
         const LONGEST: Duration = Duration::from_secs(10);
         let deadline = Instant::now() + LONGEST;
         while TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_err() {
-            let ended = self.process.child.as_mut().map(Child::try_wait);
+            let ended = self.process.child.as_mut().map(|it| it.leader.try_wait());
             if let Some(Ok(Some(status))) = ended {
                 return Err(Stop::Inconclusive(format!(
                     "the server has ended: {status}"

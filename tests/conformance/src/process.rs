@@ -3,9 +3,8 @@
 use std::fmt::Display;
 use std::io::{BufRead as _, BufReader, Read};
 use std::net::TcpListener;
-use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, channel};
@@ -13,11 +12,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, Signal, kill_process_group};
 use rustls::{ServerConfig, ServerConnection};
 
 use crate::case::{Judged, Stop, holds};
 use crate::connection::Connection;
+use crate::group::Group;
 use crate::server_test::random_digits;
 use crate::session::Session;
 use crate::subject::Program;
@@ -31,7 +30,7 @@ pub(crate) struct Process {
     pub(crate) transcript: Transcript,
     /// The file with the tester's certificate, once the process is started.
     pub(crate) ca: PathBuf,
-    pub(crate) child: Option<Child>,
+    pub(crate) child: Option<Group>,
     /// Each with the name of its connections in the transcript.
     listeners: Vec<(String, TcpListener)>,
     /// The certificate that the process is told to trust, in PEM.
@@ -81,14 +80,12 @@ impl Process {
 
     /// Kills the shell, and what it has started.
     pub(crate) fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
-            let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
-            let _ = child.wait();
-        }
+        self.child = None;
     }
 
     pub(crate) fn has_exited(&mut self) -> bool {
-        matches!(self.child.as_mut().map(Child::try_wait), Some(Ok(Some(_))))
+        let status = self.child.as_mut().map(|child| child.leader.try_wait());
+        matches!(status, Some(Ok(Some(_))))
     }
 
     pub(crate) fn has_connected(&self) -> bool {
@@ -127,7 +124,7 @@ impl Process {
     ) -> Judged<Receiver<String>> {
         std::fs::write(&self.ca, &self.trusted).map_err(broken(&self.ca.to_string_lossy()))?;
         let mut command = Command::new("sh");
-        command.args(["-c", &self.program.command]).process_group(0);
+        command.args(["-c", &self.program.command]);
         command
             .stdin(stdin)
             .stdout(Stdio::piped())
@@ -145,15 +142,14 @@ impl Process {
             command.env(name, value);
         }
         self.transcript.add("judge", Way::Note, told);
-        let mut child = command
-            .spawn()
-            .map_err(broken(&format!("the {what} cannot be started")))?;
+        let mut child =
+            Group::spawn(&mut command).map_err(broken(&format!("the {what} cannot be started")))?;
         let (sender, lines) = channel();
-        if let Some(out) = child.stdout.take() {
+        if let Some(out) = child.leader.stdout.take() {
             let send = move |line: &[u8]| _ = sender.send(String::from_utf8_lossy(line).into());
             each_line(out, "stdout", &self.transcript, send);
         }
-        if let Some(err) = child.stderr.take() {
+        if let Some(err) = child.leader.stderr.take() {
             each_line(err, "stderr", &self.transcript, |_| {});
         }
         self.child = Some(child);
@@ -297,7 +293,12 @@ impl Dial {
             told.push_str(&format!("; Mles-Nonce: {nonce}"));
         }
         self.connection.send(&response.encode(), &told)?;
-        Ok(Session::new(self.connection, &[], false, channel).hearing_announcements())
+        Ok(self.session(channel))
+    }
+
+    /// The session of a request that has been answered with 101.
+    pub(crate) fn session(self, channel: &str) -> Session {
+        Session::new(self.connection, &[], false, channel).hearing_announcements()
     }
 
     /// Answers as a server that has no room for another session.

@@ -46,6 +46,9 @@ pub struct Report {
 /// Why `--first` has not tried a case.
 pub const NOT_REACHED: &str = "--first began after this case, or stopped before it";
 
+/// Why a case has no result after a signal.
+pub const STOPPED: &str = "the run was stopped before this case had a result";
+
 /// What a verdict says in a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Status {
@@ -173,6 +176,17 @@ impl Report {
             took,
             ..Self::default()
         }
+    }
+
+    /// The cases that have failed or are unclear, in the format of `--except-file`.
+    #[must_use]
+    pub fn known_failures(&self) -> String {
+        let verdicts = self.verdicts.iter().filter(|it| it.status() > Status::Pass);
+        let line = |it: &Verdict| {
+            let title = it.case.title.replace(char::is_control, " ");
+            format!("{}  # {title}\n", it.case.name)
+        };
+        verdicts.map(line).collect()
     }
 
     /// The command line that repeats one case.

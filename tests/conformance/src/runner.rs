@@ -122,9 +122,14 @@ pub struct Walk {
 }
 
 /// Runs the cases of a step, the quick ones first, and stops soon after the first that fails. If none fails, what cannot be
-/// said of a server stops it too. Known failures do not stop it.
-#[must_use]
-pub fn run_step(subject: &Subject, cases: &[Case], how: Run, known: &Known) -> Walk {
+/// said of a server stops it too. Known failures do not stop it. `told` gets each verdict at once.
+pub fn run_step(
+    subject: &Subject,
+    cases: &[Case],
+    how: Run,
+    known: &Known,
+    told: impl Fn(&Verdict),
+) -> Walk {
     const QUICK: Duration = Duration::from_secs(1);
     let connections = subject.limits().connections(how.connections);
     let mut verdicts = Vec::new();
@@ -142,6 +147,7 @@ pub fn run_step(subject: &Subject, cases: &[Case], how: Run, known: &Known) -> W
     for (group, connections) in groups.iter().zip([connections, 1, connections]) {
         let judge = |case: &Case| run_one(subject, case);
         side_by_side(group, connections, judge, |verdict| {
+            told(&verdict);
             let goes_on = !fails(&verdict);
             verdicts.push(verdict);
             goes_on

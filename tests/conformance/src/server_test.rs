@@ -15,9 +15,9 @@ use rustls::{ClientConfig, ClientConnection};
 use serde_json::json;
 use socket2::SockRef;
 
-use crate::case::{Case, Isolation, Judged, Stop, holds};
+use crate::case::{Case, IN_A_VALID_SESSION, Isolation, Judged, Stop, holds};
 use crate::connection::Connection;
-use crate::session::{Message, Session, listed};
+use crate::session::{Event, Message, Session, listed};
 use crate::throttle::Meter;
 use crate::transcript::{Transcript, Way};
 use crate::wire::{End, Request, Response, Stream};
@@ -336,6 +336,36 @@ impl ServerTest {
     /// One says this, and the other, which may still be joining, hears it: what it hears before. Where little is kept, it
     /// is said again until then.
     pub fn told(&self, one: &mut Session, other: &mut Session, text: &str) -> Judged<Vec<Message>> {
+        let heard = self.says_until_heard(one, other, text);
+        if matches!(heard, Err(Stop::Fail { .. })) && !other.has_ended() {
+            one.is_still_open()?;
+            self.has_not_lost(one, other, text)?;
+        }
+        heard
+    }
+
+    /// Fails if the next message arrives without this text, which the history should have kept.
+    fn has_not_lost(&self, one: &mut Session, other: &mut Session, text: &str) -> Judged {
+        let next = Message::text(&format!("after {text}"));
+        one.send(&next.frame())?;
+        match other.next(self.patience() / 4)? {
+            Some(Event::Message(came)) if came.equals(&next) && !self.keeps_little() => {
+                let who = other.who();
+                Err(Stop::fail(
+                    format!("{who} receives text {text:?}, replayed or live{IN_A_VALID_SESSION}"),
+                    format!("only the next message, {came}"),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn says_until_heard(
+        &self,
+        one: &mut Session,
+        other: &mut Session,
+        text: &str,
+    ) -> Judged<Vec<Message>> {
         one.say(text)?;
         if !self.keeps_little() {
             return other.until(text);

@@ -1,12 +1,13 @@
 //! One end of a WebSocket: what a case has it say, and what it hears.
 
 mod event;
+mod freedom;
 mod message;
 
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use crate::case::holds;
+use crate::case::{IN_A_VALID_SESSION, holds};
 use crate::connection::Connection;
 use crate::throttle::Meter;
 use crate::transcript::{Way, shown, shown_frame};
@@ -158,12 +159,16 @@ impl Session {
 
     /// Sends these bytes, whatever they are.
     pub fn send_bytes(&mut self, bytes: &[u8], what: &str) -> Judged {
+        self.send_cut(bytes, &[], what)
+    }
+
+    fn send_cut(&mut self, bytes: &[u8], cuts: &[usize], what: &str) -> Judged {
         if let Some(meter) = &mut self.meter {
             meter.charge(bytes)?;
         }
         self.silence = self.silence.max(self.spoke.elapsed());
         self.spoke = Instant::now();
-        self.connection.send(bytes, what)
+        self.connection.send_cut(bytes, cuts, what)
     }
 
     /// The next event, or nothing in this time. Pings are answered, and pongs are ignored.
@@ -324,8 +329,19 @@ impl Session {
             Some(Event::Message(message)) => Ok(message),
             other => {
                 let expected = format!("{} receives {expected}", self.who());
-                Err(missed(expected, other, self.patience()))
+                Err(match other {
+                    Some(end) if self.is_client => Stop::closed(&expected, &end),
+                    _ => missed(expected, other, self.patience()),
+                })
             }
+        }
+    }
+
+    /// Fails if the server has closed this session, which is valid. Discards the messages that have arrived.
+    pub(crate) fn is_still_open(&mut self) -> Judged {
+        match self.next_that(Duration::ZERO, Event::is_last)? {
+            Some(end) => Err(Stop::closed(&format!("{} can send", self.who()), &end)),
+            None => Ok(()),
         }
     }
 
@@ -472,6 +488,15 @@ impl Session {
 }
 
 impl Stop {
+    /// The server has ended a valid session. That is a failure in any case, also during its
+    /// preparation, unless the server shuts down or is full, or the tester has been too slow.
+    pub(crate) fn closed(expected: &str, end: &Event) -> Self {
+        const PERMITTED: [Option<u16>; 4] = [Some(1012), Some(4003), Some(4004), Some(4008)];
+        let is_permitted = matches!(end, Event::Close(close) if PERMITTED.contains(&close.code));
+        let session = if is_permitted { "" } else { IN_A_VALID_SESSION };
+        Self::fail(format!("{expected}{session}"), end.to_string())
+    }
+
     /// The same, which says so if what was waited for has come as binary.
     fn after(self, before: &[Message], marker: &str) -> Self {
         let mut before = before.iter();

@@ -7,6 +7,8 @@ use crate::case::case;
 use crate::wire::Close;
 use crate::{Event, Judged, ServerTest, Subject};
 
+const ATTEMPTS: u32 = 4;
+
 /// Checks that a running server lets the tester's clients join and talk.
 ///
 /// # Errors
@@ -17,10 +19,14 @@ pub fn check(subject: &Subject) -> Result<(), String> {
     };
     let mut test = ServerTest::new(target.clone(), &case("A2.1", |_| Ok(())));
     test.channel = detection_channel();
-    // The cases report any other problem.
-    let Ok(Some(Close { reason, .. })) = refusal(&test) else {
-        return Ok(());
-    };
+    // A server with a bug in its hash refuses only some names. The cases report that, and any other problem.
+    let mut reason = String::new();
+    for attempt in 0..ATTEMPTS {
+        match refusal(&test, attempt) {
+            Ok(Some(close)) => reason = close.reason,
+            Ok(None) | Err(_) => return Ok(()),
+        }
+    }
     let (problem, advice) = if target.key.is_some() {
         (
             "refuses the key of --key-file",
@@ -36,9 +42,9 @@ pub fn check(subject: &Subject) -> Result<(), String> {
     ))
 }
 
-fn refusal(test: &ServerTest) -> Judged<Option<Close>> {
-    let mut bob = test.join("bob")?;
-    let mut alice = test.join("alice")?;
+fn refusal(test: &ServerTest, attempt: u32) -> Judged<Option<Close>> {
+    let mut bob = test.join(&format!("bob{attempt}"))?;
+    let mut alice = test.join(&format!("alice{attempt}"))?;
     // A refused session may be closed already.
     let _ = alice.say("detection");
     let events = [

@@ -45,7 +45,7 @@ fn right(test: &mut ServerTest, uid: &str, channel: &str) -> Judged {
 /// A header of alice with this auth is refused.
 fn refuses(test: &ServerTest, auth: &str, what: &str) -> Judged {
     let header = Frame::text(header("alice", &test.channel, Some(auth)));
-    refused(test, &header, None, &format!("auth that is {what}"))
+    refused(test, &header, None, &format!("auth that is {what}")).map(drop)
 }
 
 /// The key is the right one: with its hash there is a session.

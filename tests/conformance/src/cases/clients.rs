@@ -1,6 +1,7 @@
 //! Clients: the tester plays the server.
 
 mod entries;
+mod life;
 mod pitfalls;
 mod private;
 mod sending;
@@ -76,6 +77,7 @@ pub(super) fn cases() -> Vec<Case> {
         cases,
         entries::cases(),
         sending::cases(),
+        life::cases(),
         pitfalls::cases(),
         private::cases(),
     ]

@@ -118,7 +118,7 @@ fn heard_behind(
         }
         let time = if gone.is_some() { 20 } else { 1 };
         if let Some(end) = session.next_that(Duration::from_millis(time), Event::is_last)? {
-            return Err(Stop::fail(expected, end.to_string()));
+            return Err(Stop::closed(expected, &end));
         }
         // It may have come before the member was one, and a history that keeps nothing does not tell it.
         if Instant::now() > again {
@@ -127,28 +127,41 @@ fn heard_behind(
         }
     }
     match gone {
-        Some(end) => Err(Stop::Inconclusive(format!(
-            "did not get as far: {} is no member of the channel: {end}",
-            watcher.who()
-        ))),
+        Some(end) => {
+            let expected = format!("{} is a member of the channel", watcher.who());
+            Err(Stop::closed(&expected, &end).on_the_way())
+        }
         None => Ok(None),
     }
 }
 
 /// This frame, the first of a session, is refused in whatever way. A code is given where it shows which of several things
-/// was looked at first: then a server that gives no code shows nothing.
-pub(super) fn refused(test: &ServerTest, frame: &Frame, code: Option<u16>, what: &str) -> Judged {
+/// was looked at first: then a server that gives no code shows nothing. Returns the close code.
+pub(super) fn refused(
+    test: &ServerTest,
+    frame: &Frame,
+    code: Option<u16>,
+    what: &str,
+) -> Judged<Option<u16>> {
+    /// These codes name a cause that has nothing to do with the frame.
+    const UNRELATED: [u16; 6] = [1012, 4002, 4003, 4004, 4005, 4008];
     let mut session = test.open("mallory")?;
     session.send(frame)?;
     let with = code.map(|code| format!(" with {code}")).unwrap_or_default();
     let expected = format!("{what} is refused: closed{with}");
-    match session.next_that(test.patience(), Event::is_last)? {
-        None => Err(missed(expected, None::<Event>, test.patience())),
-        Some(_) if code.is_none() => Ok(()),
-        Some(Event::Close(close)) if close.code.is_some() => {
-            holds(close.code == code, expected, close.to_string())
-        }
-        Some(_) => Err(Stop::Inconclusive(
+    let end = session.next_that(test.patience(), Event::is_last)?;
+    let end = end.ok_or_else(|| missed(&expected, None::<Event>, test.patience()))?;
+    let came = match &end {
+        Event::Close(close) => close.code,
+        Event::Message(_) | Event::End(_) => None,
+    };
+    match (code, came) {
+        (None, Some(came)) if UNRELATED.contains(&came) => Err(Stop::Inconclusive(format!(
+            "it is refused for another reason: {end}"
+        ))),
+        (None, _) => Ok(came),
+        (Some(_), Some(_)) => holds(came == code, expected, end.to_string()).map(|()| came),
+        (Some(_), None) => Err(Stop::Inconclusive(
             "it is refused, but no code says for what".into(),
         )),
     }

@@ -1,6 +1,7 @@
 //! Join (client.md, section 5).
 
 mod canonical;
+mod keys;
 mod pair;
 mod replay;
 mod same_pair;
@@ -13,6 +14,7 @@ use crate::wire::Frame;
 pub(super) fn cases() -> Vec<Case> {
     [
         same_pair::cases(),
+        keys::cases(),
         pair::cases(),
         replay::cases(),
         canonical::cases(),

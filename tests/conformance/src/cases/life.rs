@@ -1,8 +1,8 @@
 //! A stretch of ordinary life: a few members use one channel for the whole run.
 //!
 //! The other cases are short, and each tests one rule. Many bugs need time, volume, an odd name or
-//! a certain order of events. The seed decides what the members do, and [`model`] says what each
-//! of them has to receive.
+//! a certain order of events. The seed decides what the members do, and how they split their frames
+//! and writes. [`model`] says what each of them has to receive.
 
 mod model;
 mod room;
@@ -11,6 +11,7 @@ use std::sync::{MutexGuard, TryLockError};
 use std::time::{Duration, Instant};
 
 use self::room::{Exit, Room};
+use super::values::{self, TEXTS};
 use crate::case::{Case, Judged, case};
 use crate::random::Random;
 use crate::{Limits, Message, ServerTest, Target};
@@ -18,7 +19,7 @@ use crate::{Limits, Message, ServerTest, Target};
 pub(crate) const LIFE: &str = "J2.3/ordinary-life";
 
 /// They stay for the whole run. The listener only answers pings.
-const TALKERS: [&str; 2] = ["alice", "Zoë \"Z\" O'Brien 🌍"];
+const TALKERS: [&str; 2] = ["alice", "Zoë \"Z\" <O'Brien & Co> 🌍"];
 const LISTENER: &str = "constructor";
 
 /// The uids of those who come and go.
@@ -33,24 +34,6 @@ const VISITORS: [&str; 8] = [
     "a\\b/c %s ${x}",
 ];
 const VISITORS_MAX: usize = 2;
-
-/// Texts that a careless server converts, trims, or takes for something else.
-const TEXTS: [&str; 14] = [
-    "",
-    "0",
-    "null",
-    "false",
-    "ok",
-    "ping",
-    " two  spaces \r\nand a line\n",
-    "\u{feff}a byte order mark",
-    "größer als 9007199254740993 💶",
-    "a zero \0 in between",
-    r#"{ "price": 1.10, "id": 9007199254740993, "far": 1e999 }"#,
-    r#"{"uid":"bob","text":"no announcement"}"#,
-    r#"{"type":"ping"}"#,
-    "$& $1 %n {0} <b>&amp;</b>",
-];
 
 /// Around these lengths, the header of a WebSocket frame changes.
 const LENGTHS: [u64; 6] = [125, 126, 127, 65_535, 65_536, 65_537];
@@ -261,22 +244,15 @@ impl Life<'_> {
     /// A new text of at least this many bytes, which are more than its characters.
     fn text(&mut self, length: u64) -> Message {
         self.count += 1;
-        let length = self.room.fitting(length) as usize;
+        let length = self.room.fitting(length);
         let mut text = format!("message {} ", self.count);
-        text += &"aé€😀".repeat(length.saturating_sub(text.len()) / 10);
-        text += &".".repeat(length.saturating_sub(text.len()));
+        text += &values::text(length.saturating_sub(text.len() as u64));
         Message::text(&text)
     }
 
     /// A new binary message of at least this many bytes, which are no UTF-8.
     fn bytes(&mut self, length: u64) -> Message {
         self.count += 1;
-        let length = self.room.fitting(length).max(12) as usize;
-        let mut pattern = vec![0xff, 0xd8];
-        pattern.extend(self.count.to_le_bytes());
-        pattern.extend(0..=u8::MAX);
-        let mut bytes = pattern.repeat(length.div_ceil(pattern.len()));
-        bytes.truncate(length);
-        Message::binary(bytes)
+        values::binary(self.room.fitting(length).max(12), self.count)
     }
 }

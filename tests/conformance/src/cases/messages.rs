@@ -1,8 +1,10 @@
 //! Messages (client.md, section 6).
 
+use std::time::{Duration, Instant};
+
 use crate::case::{Case, Judged, Stop, case, holds};
 use crate::server_test::{ServerTest, at_once};
-use crate::session::{Arrival, Message, listed, missed};
+use crate::session::{Arrival, Message, Session, listed, missed};
 use crate::wire::Frame;
 
 pub(super) fn cases() -> Vec<Case> {
@@ -11,6 +13,7 @@ pub(super) fn cases() -> Vec<Case> {
             .title(
                 "when several send at the same time, all receive what they have sent in one order",
             )
+            .wrong("The server releases its lock before it has queued a message for all members.")
             .connections(4),
         case("M2.2/several-pings", several_pings)
             .title("of several pings at once at least the latest is answered"),
@@ -18,7 +21,8 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 fn one_order_for_all(test: &mut ServerTest) -> Judged {
-    const EACH: usize = 100;
+    const ROUNDS: u32 = 40;
+    const TIME: Duration = Duration::from_secs(2);
     let (mut alice, mut bob) = test.pair()?;
     let mut carol = test.join("carol")?;
     test.acquaint(&mut alice, &mut carol)?;
@@ -31,21 +35,37 @@ fn one_order_for_all(test: &mut ServerTest) -> Judged {
     for member in [&mut alice, &mut carol, &mut dave] {
         member.until(&marker).map_err(Stop::on_the_way)?;
     }
-    at_once([&mut alice, &mut bob, &mut carol], |member| {
-        (0..EACH).try_for_each(|number| member.say(&format!("{} {number}", member.who())))
-    })?;
-    // Dave hears them all, and the others hear the same without their own.
-    let mut order = Vec::new();
-    for _ in 0..EACH * 3 {
-        order.push(dave.message("what the others have said")?);
+    // A race needs many chances. One round fits into an outbox.
+    let each = (test.limits().outbox / 64).clamp(1, 200) as usize;
+    let began = Instant::now();
+    for _ in (0..ROUNDS).take_while(|round| *round == 0 || began.elapsed() < TIME) {
+        send_at_once([&mut alice, &mut bob, &mut carol], &mut dave, each)?;
     }
-    for member in [&mut alice, &mut bob, &mut carol] {
+    Ok(())
+}
+
+/// The witness receives all messages, and each sender receives the same without its own.
+fn send_at_once(mut senders: [&mut Session; 3], witness: &mut Session, each: usize) -> Judged {
+    /// With several frames in each read, the server's threads stay busy at the same time.
+    const IN_ONE_WRITE: usize = 20;
+    let texts =
+        |name: &str| Vec::from_iter((0..each).map(|nth| Message::text(&format!("{name} {nth}"))));
+    at_once(&mut senders, |member| {
+        let frames = Vec::from_iter(texts(member.who()).iter().map(Message::frame));
+        let mut writes = frames.chunks(IN_ONE_WRITE);
+        writes.try_for_each(|frames| member.send_together(frames))
+    })?;
+
+    let mut order = Vec::new();
+    for _ in 0..each * senders.len() {
+        order.push(witness.message("what the others have said")?);
+    }
+    for member in senders {
         let name = member.who();
         let is_own = |message: &Message| message.payload.starts_with(name.as_bytes());
         let (own, others): (Vec<_>, Vec<_>) = order.iter().cloned().partition(is_own);
-        let sent = (0..EACH).map(|number| Message::text(&format!("{name} {number}")));
         let expected = format!("dave receives what {name} has sent in its order");
-        holds(own == Vec::from_iter(sent), expected, listed(&own))?;
+        holds(own == texts(name), expected, listed(&own))?;
         member.hears_all(&others)?;
     }
     Ok(())

@@ -58,13 +58,13 @@ pub const STEPS: &[Step] = &[
         name: "connect",
         goal: Interoperable,
         title: "Open a WebSocket over TLS",
-        cases: "T1.1/client-tls T1.5/upgrade T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1 T1.7",
+        cases: "T1.1/client-tls T1.5/upgrade T1.5/request-in-pieces T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1 T1.7",
     },
     Step {
         name: "header",
         goal: Interoperable,
         title: "Read the header in the first frame",
-        cases: "H1.3/compact H1.3/client-members H1.1/client-text H3.1/client-at-once H1.3/order \
+        cases: "H1.3/compact H1.3/client-members H1.1/client-text H1.1/client-input-waits H3.1/client-at-once H1.3/order \
                 H1.2/spaced H1.2/pretty H1.2/around H1.2/all-escapes H1.2/del-raw H1.2/client-json H1.5/auth H1.6 \
                 H1.1/control-frames-first H1.1/fragmented H1.1/fragmented-within-a-character H2.1/size-4096 \
                 H2.1/uid-longest H2.1/client-length H1.8/client-repeated H2.4 T1.6 H1.9/surrogate-pair \
@@ -131,7 +131,7 @@ pub const STEPS: &[Step] = &[
         name: "size",
         goal: Interoperable,
         title: "Take large messages",
-        cases: "M4.1 M4.6/two-at-a-time M3.8/keeps-the-conversation",
+        cases: "M4.1 M2.2/pings-among-large-messages M4.6/two-at-a-time M3.8/keeps-the-conversation",
     },
     Step {
         name: "bytes",

@@ -226,7 +226,7 @@ fn one(page: &mut String, report: &Report, verdict: &Verdict, like: Option<&str>
         Ok(()) => {}
         Err(Stop::Fail { expected, came }) => {
             if let Some(wrong) = &verdict.case.wrong {
-                *page += &format!("<p>{}</p>\n", escape(wrong));
+                *page += &format!("<p>Likely cause: {}</p>\n", escape(wrong));
             }
             let (expected, came) = (escape(expected), escape(came));
             *page += &format!("<dl><dt>expected<dd>{expected}<dt>came<dd>{came}</dl>\n");

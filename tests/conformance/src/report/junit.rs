@@ -78,7 +78,7 @@ fn test(report: &Report, verdict: &Verdict) -> String {
 fn details(report: &Report, verdict: &Verdict) -> String {
     let (case, clause) = (&verdict.case, verdict.case.clause());
     let mut lines = vec![case.title.clone(), format!("{} {}", clause.id, clause.text)];
-    lines.extend(case.wrong.clone());
+    lines.extend(case.wrong.iter().map(|wrong| format!("likely: {wrong}")));
     lines.extend(verdict.transcript.iter().map(ToString::to_string));
     lines.push(format!("again: {}", report.command_for(case)));
     lines.join("\n")

@@ -298,7 +298,7 @@ mod tests {
         for (clause, stop, known, reached, code) in [
             ("M1.1", &fails, "", [Fail, Fail], 1),
             ("M1.1", &fails, "M1", [Fail, Fail], 0),
-            ("X1.17", &fails, "X1.1", [Pass, Fail], 1),
+            ("X1.16", &fails, "X1.1", [Pass, Fail], 1),
             ("J2.9", &fails, "", [Pass, Pass], 0), // a SHOULD
             (
                 "E2.1",

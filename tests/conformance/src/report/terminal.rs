@@ -177,7 +177,7 @@ impl Screen {
             Ok(()) => {}
             Err(Stop::Fail { expected, came }) => {
                 if let Some(wrong) = &case.wrong {
-                    self.line(format!("          wrong     {wrong}"));
+                    self.line(format!("          likely    {wrong}"));
                 }
                 self.line(format!("          expected  {expected}"));
                 self.line(format!("          came      {came}"));

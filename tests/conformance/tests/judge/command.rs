@@ -55,6 +55,13 @@ impl Tester {
         assert_eq!(found, (Some(2), "", 1, true), "{why:?}: {error}");
     }
 
+    /// It may print failures as they occur, but then ends with their real cause instead of a verdict.
+    pub(crate) fn gives_no_verdict(&self, args: &str, why: &str) {
+        let said = self.output(args);
+        said.exits(2).lacks("interoperable");
+        assert!(said.error.contains(why), "{why:?}: {}", said.error);
+    }
+
     pub(crate) fn read(&self, file: &str) -> String {
         std::fs::read_to_string(self.files.path().join(file)).unwrap()
     }

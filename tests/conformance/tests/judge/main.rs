@@ -14,6 +14,7 @@ mod coverage;
 mod files;
 mod harmless;
 mod hooks;
+mod job;
 mod listener;
 mod mutants;
 mod options;

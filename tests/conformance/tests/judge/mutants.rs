@@ -12,6 +12,7 @@ mod devices;
 pub(crate) mod dialers;
 mod entries;
 mod feeds;
+mod framing;
 mod general;
 mod header;
 mod history;
@@ -109,6 +110,7 @@ pub(crate) fn servers() -> Vec<Mutant> {
     let parts = [
         general::mutants,
         transport::mutants,
+        framing::mutants,
         header::mutants,
         auth::mutants,
         pair::mutants,

@@ -17,7 +17,7 @@ fn a_send_rate_is_reported_in_place_of_failures() {
     for (rate, selection) in [("100/100s", "M1"), ("1/h", "M1.2")] {
         let server = Launch::new(&STD).args(&["--send-rate", rate]).start();
         let args = format!("--insecure --patience 3 --only {selection}");
-        Tester::of(server.address()).refuses(&args, ADVICE);
+        Tester::of(server.address()).gives_no_verdict(&args, ADVICE);
     }
 }
 

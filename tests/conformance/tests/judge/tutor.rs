@@ -162,7 +162,7 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
     let (tester, _server) = behind(echo);
     let first = |args| {
         tester.run(&format!(
-            "--only T2.3/selected --only M1.2 --only X1.17 {args}"
+            "--only T2.3/selected --only M1.2 --only T2.4/refused {args}"
         ))
     };
     first("--first --json report")
@@ -175,14 +175,14 @@ fn first_stops_at_the_first_that_fails_and_tells_all_of_it() {
         .has("  came      ")
         .has(" < text ")
         .has("--only M1.2/not-to-the-sender")
-        .has("--first=X1.17/")
+        .has("--first=T2.4/")
         .has("--first --except M1.2/not-to-the-sender")
         .lacks("Answer HTTP");
     // What it did not come to is in the report, as not tried.
     let count = |status| tester.cases_with("status", status).len();
-    assert_eq!(["pass", "fail", "skip"].map(count), [1, 1, 8]);
-    let http = "17. ✓ Answer HTTP that does not become a session: 7 cases\n      not tried:   1: ";
-    for from in ["--first=X1.17", "--first=17", "--first=http"] {
+    assert_eq!(["pass", "fail", "skip"].map(count), [1, 1, 1]);
+    let http = "17. ✓ Answer HTTP that does not become a session: 1 case\n";
+    for from in ["--first=T2.4", "--first=17", "--first=http"] {
         first(from).exits(0).has(http).lacks("Open a WebSocket");
     }
     let said = first("--first --except M1.2");

@@ -1,55 +1,145 @@
 //! One run: which cases are tried when, and what is printed meanwhile.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::Instant;
 
 use mles_conformance::cases::basics::BASICS;
 use mles_conformance::cases::order::{self, STEPS};
 use mles_conformance::cases::{admission, connection_limit, original, send_rate};
 use mles_conformance::report::terminal::{Screen, Style};
-use mles_conformance::report::{NOT_REACHED, Report, Status};
+use mles_conformance::report::{NOT_REACHED, Report, STOPPED, Status};
 use mles_conformance::{
-    Case, Isolation, Known, Run, Stop, Subject, Verdict, cases, run, run_step, untried,
+    Case, Group, Isolation, Known, Run, Stop, Subject, Verdict, cases, run, run_step, untried,
 };
+use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::iterator::Signals;
 
+use crate::files::Files;
 use crate::options::Options;
-use crate::selection::{needed_for, no_such_case};
+use crate::selection::no_such_case;
+use crate::started::{STEP, Started};
 use crate::{print, progress};
 
 /// So many cases may fit into a send rate. A longer run looks for a send rate before it begins.
 const FEW_CASES: usize = 10;
 
+/// The exit status of a run that has not judged everything.
+const UNCLEAR: u8 = 3;
+
 pub(crate) struct Job {
     subject: Subject,
-    how: Run,
     known: Known,
     style: Style,
     command: String,
     began: Instant,
     /// Whether the user has been told that the server is slow.
     is_slow: AtomicBool,
+    /// The verdicts so far. Whoever takes them writes the reports: the run itself, or a signal.
+    finished: Mutex<Option<Vec<Verdict>>>,
+    /// The server of `--start`.
+    server: Mutex<Option<Started>>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Job {
-    /// Judges as the options say, and prints the report.
-    pub(crate) fn run(options: &Options) -> Result<Report, String> {
+    /// Judges as the options say, prints the report, writes the files, and returns the exit status.
+    pub(crate) fn run(options: &Options) -> Result<u8, String> {
         let (known, subject, cases) = (options.known()?, options.subject()?, options.chosen()?);
-        let mut how = options.how(&subject);
-        if options.connections.is_none() && cases.len() > FEW_CASES {
-            adapt(&mut how, &subject)?;
-        }
-        let job = Self {
-            how,
+        let job = Arc::new(Self {
             subject,
             known,
             style: options.style(),
             command: options.again(),
             began: Instant::now(),
             is_slow: AtomicBool::new(false),
-        };
+            finished: Mutex::new(Some(Vec::new())),
+            server: Mutex::new(None),
+        });
+        job.clone()
+            .report_on_signal(cases.clone(), options.files.clone())?;
+        let report = job.judge(cases, options);
+
+        // A signal that arrives from now on finds nothing to report, and lets the run end.
+        lock(&job.finished).take();
+        lock(&job.server).take();
+        let report = report?;
+        options.files.write_reports(&report)?;
+        options.files.write_known_failures(&report)?;
+        Ok(report.exit_code())
+    }
+
+    fn judge(&self, cases: Vec<Case>, options: &Options) -> Result<Report, String> {
+        if let Subject::Server(target) = &self.subject {
+            if let Some(command) = &options.start {
+                *lock(&self.server) = Some(Started::new(command, target)?);
+                while !lock(&self.server)
+                    .as_mut()
+                    .map_or(Ok(true), |it| it.listens(target))?
+                {
+                    thread::sleep(STEP);
+                }
+            }
+            target.check()?;
+        }
+        let mut how = options.how(&self.subject);
+        if options.connections.is_none() && cases.len() > FEW_CASES {
+            adapt(&mut how, &self.subject)?;
+        }
         match &options.first {
-            Some(from) => job.walk(cases, from, options),
-            None => job.judge_all(cases, options),
+            Some(from) => self.walk(cases, from, how, options),
+            None => self.judge_all(cases, how, options),
+        }
+    }
+
+    /// On a signal, reports the results so far and exits. The other cases are unclear.
+    fn report_on_signal(self: Arc<Self>, mut cases: Vec<Case>, files: Files) -> Result<(), String> {
+        let signals = Signals::new([SIGINT, SIGTERM]);
+        let mut signals = signals.map_err(|error| format!("signals: {error}"))?;
+        thread::spawn(move || {
+            signals.forever().next();
+            thread::spawn(move || {
+                signals.forever().next();
+                Group::kill_all_and_exit(UNCLEAR)
+            });
+            // The lock stays taken, so the run cannot end meanwhile.
+            let mut finished = lock(&self.finished);
+            let Some(mut verdicts) = finished.take() else {
+                return;
+            };
+            cases.retain(|case| verdicts.iter().all(|it| it.case.name != case.name));
+            let stopped = |case| untried(case, Stop::Inconclusive(STOPPED.into()));
+            verdicts.extend(cases.iter().map(stopped));
+
+            let report = self.report(verdicts);
+            let written = files.write_reports(&report);
+            let _ = self.tell(|screen| screen.interrupted(&report));
+            lock(&self.server).take();
+            // An incomplete run is no success, even if only known failures and SHOULDs are missing.
+            let code = Some(report.exit_code()).filter(|code| *code != 0);
+            Group::kill_all_and_exit(crate::status(written.map(|()| code.unwrap_or(UNCLEAR))))
+        });
+        Ok(())
+    }
+
+    /// Keeps a verdict for the report after a signal.
+    fn keep(&self, verdict: &Verdict) {
+        if let Some(finished) = &mut *lock(&self.finished) {
+            finished.push(verdict.clone());
+        }
+    }
+
+    /// Keeps a verdict, and prints it at once if it is a new failure.
+    fn record(&self, verdict: &Verdict) {
+        self.keep(verdict);
+        if verdict.status() == Status::Fail && !self.known.excuses(verdict) {
+            progress::clear();
+            // The report meets the same error again.
+            let _ = self.tell(|screen| screen.failure_in_brief(verdict));
         }
     }
 
@@ -65,11 +155,12 @@ impl Job {
     }
 
     /// Tries all cases, the basics first. If these fail, the others are tried only if they are asked for.
-    fn judge_all(&self, cases: Vec<Case>, options: &Options) -> Result<Report, String> {
+    fn judge_all(&self, cases: Vec<Case>, how: Run, options: &Options) -> Result<Report, String> {
         let is_basic = |case: &Case| BASICS.iter().any(|basic| basic.case == case.name);
         let is_first = |case: &Case| options.begins_with_basics() && is_basic(case);
         let (basics, mut rest): (Vec<_>, _) = cases.into_iter().partition(is_first);
-        let mut verdicts = self.judge_some(&basics)?;
+        // The basics take seconds, and have a summary of their own.
+        let mut verdicts = self.judge_some(&basics, how, Self::keep)?;
         if !basics.is_empty() {
             let report = self.report(verdicts.clone());
             self.tell(|screen| screen.basics(&report))?;
@@ -81,7 +172,7 @@ impl Job {
                     .iter()
                     .any(|verdict| verdict.status() == Status::Pass)
                 {
-                    verdicts.extend(self.judge_some(&rest)?);
+                    verdicts.extend(self.judge_some(&rest, how, Self::record)?);
                 }
                 let report = self.report(verdicts);
                 self.tell(|screen| screen.why_only_basics(&report))?;
@@ -91,14 +182,19 @@ impl Job {
         if rest.len() > FEW_CASES {
             self.check_send_rate()?;
         }
-        verdicts.extend(self.judge_some(&rest)?);
+        verdicts.extend(self.judge_some(&rest, how, Self::record)?);
         let report = self.report(verdicts);
         self.tell(|screen| screen.report(&report))?;
         Ok(report)
     }
 
     /// Tries these cases, and shows how far it is.
-    fn judge_some(&self, cases: &[Case]) -> Result<Vec<Verdict>, String> {
+    fn judge_some(
+        &self,
+        cases: &[Case],
+        how: Run,
+        told: fn(&Self, &Verdict),
+    ) -> Result<Vec<Verdict>, String> {
         let (done, failed) = (AtomicUsize::new(0), AtomicUsize::new(0));
         let state = || {
             let (done, failed) = (done.load(Relaxed), failed.load(Relaxed));
@@ -106,9 +202,10 @@ impl Job {
         };
         let mut verdicts = Vec::new();
         progress::shown(state, || {
-            run(&self.subject, cases, self.how, |verdict| {
+            run(&self.subject, cases, how, |verdict| {
                 done.fetch_add(1, Relaxed);
                 failed.fetch_add(usize::from(verdict.status() == Status::Fail), Relaxed);
+                told(self, &verdict);
                 verdicts.push(verdict);
             });
         });
@@ -141,7 +238,13 @@ impl Job {
     }
 
     /// Tries the cases in the order in which one builds a server, from this one on, up to the first that fails.
-    fn walk(&self, cases: Vec<Case>, from: &str, options: &Options) -> Result<Report, String> {
+    fn walk(
+        &self,
+        cases: Vec<Case>,
+        from: &str,
+        how: Run,
+        options: &Options,
+    ) -> Result<Report, String> {
         let mut cases = order::ordered(cases);
         let mut ahead = cases[beginning(&cases, from, options)?..].to_vec();
         if matches!(&self.subject, Subject::Server(target) if target.shutdown.is_some()) {
@@ -150,14 +253,15 @@ impl Job {
         }
         let mut verdicts = Vec::new();
         let mut stopped = None;
-        let mut elsewhere = steps_for_dialers(&cases, options);
-        elsewhere.retain(|case| ahead.first().is_some_and(|first| step(case) > step(first)));
         for of_step in ahead.chunk_by(|one, next| step(one) == step(next)) {
             let number = step(&of_step[0]);
-            self.tell_steps(elsewhere.extract_if(.., |case| step(case) < number))?;
             let walked = progress::shown(
                 || format!("step {} is running", number + 1),
-                || run_step(&self.subject, of_step, self.how, &self.known),
+                || {
+                    run_step(&self.subject, of_step, how, &self.known, |it| {
+                        self.record(it)
+                    })
+                },
             );
             self.rule_out_settings(&walked.verdicts)?;
             let title = STEPS.get(number).map_or("", |step| step.title);
@@ -168,9 +272,6 @@ impl Job {
                 break;
             }
         }
-        if stopped.is_none() {
-            self.tell_steps(elsewhere.into_iter())?;
-        }
         cases.retain(|case| verdicts.iter().all(|it| it.case.name != case.name));
         let not_reached = |case| untried(case, Stop::Skip(NOT_REACHED.into()));
         verdicts.extend(cases.iter().map(not_reached));
@@ -180,17 +281,9 @@ impl Job {
                 let mut behind = ahead.iter().skip_while(|it| it.name != verdict.case.name);
                 self.tell(|screen| screen.stop(&report, &verdict, behind.nth(1)))?;
             }
-            None => self.tell(|screen| screen.end(&report))?,
+            None => self.tell(|screen| screen.end_of_walk(&report))?,
         }
         Ok(report)
-    }
-
-    /// Prints what the steps of these cases need, so that no step seems to be missing.
-    fn tell_steps(&self, mut cases: impl Iterator<Item = Case>) -> Result<(), String> {
-        cases.try_for_each(|case| {
-            let (number, needed) = (step(&case), needed_for(&case));
-            self.tell(|screen| screen.step_not_tried(number + 1, STEPS[number].title, needed))
-        })
     }
 }
 
@@ -206,17 +299,6 @@ fn adapt(how: &mut Run, subject: &Subject) -> Result<(), String> {
         "note: the server accepts only {limit} connections at a time, so the tester uses {} (--connections)\n",
         how.connections
     ))
-}
-
-/// One case for each step that a running server cannot be tested in at all.
-fn steps_for_dialers(chosen: &[Case], options: &Options) -> Vec<Case> {
-    let is_missing = |case: &Case| chosen.iter().all(|it| step(it) != step(case));
-    let mut cases = order::ordered(options.unavailable());
-    cases.retain(|case| options.is_for_whole_server() && case.is_about_dialers());
-    cases.retain(|case| options.goal.needs(case));
-    cases.dedup_by_key(|case| step(case));
-    cases.retain(is_missing);
-    cases
 }
 
 /// The index of a case's step.

@@ -1,22 +1,22 @@
 //! `mles-conformance`: judges an implementation of Mles over the network.
 
+mod files;
 mod job;
 mod options;
 mod progress;
 mod selection;
+mod started;
 
 use std::io::{self, ErrorKind, Write as _};
-use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Parser as _;
-use mles_conformance::report::{html, json, junit, why_unjudged};
+use mles_conformance::report::why_unjudged;
 use mles_conformance::{cases, clause};
 
 use job::Job;
 use options::Options;
 
-#[expect(clippy::print_stderr, reason = "it is an error")]
 fn main() -> ExitCode {
     let options = Options::parse();
     let code = if options.list {
@@ -28,10 +28,16 @@ fn main() -> ExitCode {
     } else {
         judge(&options)
     };
-    ExitCode::from(code.unwrap_or_else(|error| {
+    ExitCode::from(status(code))
+}
+
+/// The exit status for a result. An error is printed.
+#[expect(clippy::print_stderr, reason = "it is an error")]
+fn status(result: Result<u8, String>) -> u8 {
+    result.unwrap_or_else(|error| {
         eprintln!("mles-conformance: {error}");
         2
-    }))
+    })
 }
 
 fn judge(options: &Options) -> Result<u8, String> {
@@ -40,23 +46,8 @@ fn judge(options: &Options) -> Result<u8, String> {
             "note: --set is ignored here. A program that the tester starts must use the default limits.\n",
         )?;
     }
-    for file in [&options.json, &options.junit, &options.html]
-        .into_iter()
-        .flatten()
-    {
-        discard(file)?;
-    }
-    let report = Job::run(options)?;
-    if let Some(file) = &options.json {
-        save(file, &format!("{:#}\n", json::value(&report)))?;
-    }
-    if let Some(file) = &options.junit {
-        save(file, &junit::document(&report))?;
-    }
-    if let Some(file) = &options.html {
-        save(file, &html::page(&report))?;
-    }
-    Ok(report.exit_code())
+    options.files.discard_reports()?;
+    Job::run(options)
 }
 
 fn list(options: &Options) -> Result<(), String> {
@@ -86,17 +77,4 @@ fn print(text: &str) -> Result<(), String> {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.to_string()),
         Ok(()) | Err(_) => Ok(()),
     }
-}
-
-/// Removes an earlier report, which could be mistaken for the result of a run that ends early.
-fn discard(file: &Path) -> Result<(), String> {
-    // A symbolic link or a mounted file has to stay in place, so it is only emptied.
-    if file.is_file() && (file.is_symlink() || std::fs::remove_file(file).is_err()) {
-        save(file, "")?;
-    }
-    Ok(())
-}
-
-fn save(file: &Path, text: &str) -> Result<(), String> {
-    std::fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))
 }

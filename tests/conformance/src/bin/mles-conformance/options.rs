@@ -13,15 +13,17 @@ use mles_conformance::report::terminal::{Detail, Style};
 use mles_conformance::wire::Trust;
 use mles_conformance::{Case, Known, Program, Run, Subject, Target};
 
+use crate::files::Files;
 use crate::selection::{Aim, no_such_case};
 
 /// Tests over the network whether a server or a client follows the specification of Mles.
 ///
-/// To test a running server, give its URL. The tester begins with ten basic cases, and stops if one of them fails.
+/// To test a server, give its URL, and perhaps the command that starts it (--start). The tester begins with ten basic
+/// cases, and stops if one of them fails.
 ///
 /// To test a client, give a command with --client. The client must connect to $MLES_URL, trust the certificate in the file
 /// $MLES_CA, and join $MLES_CHANNEL as $MLES_UID, with the key $MLES_KEY if that is set. It must send each line of its
-/// input as a text message, and print each received message as a line.
+/// input, of up to 1 MiB, unchanged as a text message, and print each received message as a line.
 ///
 /// To test how a server dials, give a command with --dialer. The server must listen on $MLES_LISTEN, and require the key
 /// $MLES_KEY if that is set. It must dial the peers in $MLES_PEER with the key $MLES_PEER_KEY, bridge to the servers in
@@ -36,11 +38,14 @@ use crate::selection::{Aim, no_such_case};
 /// unclear. Known failures (--except) do not count.
 #[derive(Debug, Parser)]
 #[command(name = "mles-conformance", version)]
-#[command(mut_group("random_runs", |it| it.conflicts_with_all(["server", "client", "dialer", "list", "print_rules", "only", "json", "html", "junit"])))]
+#[command(mut_group("random_runs", |it| it.conflicts_with_all(["server", "client", "dialer", "list", "print_rules", "only", "json", "html", "junit", "write_except_file"])))]
 pub(crate) struct Options {
     /// The server: wss://host:port, or ws://host:port to test everything but TLS
     #[arg(required_unless_present_any = ["list", "print_rules", "client", "dialer", "random_runs"], conflicts_with_all = ["client", "dialer"])]
     server: Option<String>,
+    /// Start the server with this shell command, wait for its port, and stop it after the run
+    #[arg(long, value_name = "COMMAND", requires = "server", conflicts_with_all = ["client", "dialer"])]
+    pub(crate) start: Option<String>,
     /// Test a client, which this shell command starts for each case
     #[arg(long, value_name = "COMMAND")]
     client: Option<String>,
@@ -96,7 +101,7 @@ pub(crate) struct Options {
     /// fails. With =WHERE, begin at this step (number or name), or at this case, clause, group or letter
     #[arg(long, value_name = "WHERE", num_args = 0..=1, require_equals = true, default_missing_value = "")]
     pub(crate) first: Option<String>,
-    /// Go on if the basics fail. So do --verbose, --json, --junit and --html
+    /// Go on if the basics fail. So do --verbose and the options that write a file
     #[arg(long)]
     keep_going: bool,
     /// Also cases that take longer than 30 s
@@ -117,15 +122,8 @@ pub(crate) struct Options {
     /// How long to wait for an immediate reaction, in seconds; less than probe-timeout
     #[arg(long, value_name = "SECONDS", default_value_t = 4.0)]
     patience: f32,
-    /// Write the report as JSON to this file
-    #[arg(long, value_name = "FILE")]
-    pub(crate) json: Option<PathBuf>,
-    /// Write the report as JUnit XML to this file
-    #[arg(long, value_name = "FILE")]
-    pub(crate) junit: Option<PathBuf>,
-    /// Write the report as a page for a browser to this file
-    #[arg(long, value_name = "FILE")]
-    pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) files: Files,
     /// Show the frames sent and received for every case, not only for those that failed
     #[arg(long)]
     verbose: bool,
@@ -164,11 +162,6 @@ impl Options {
     /// `--set` describes a running server.
     pub(crate) fn has_unused_limits(&self) -> bool {
         !self.set.is_empty() && self.server.is_none()
-    }
-
-    /// Whether the run includes the built-in cases for a running server.
-    pub(crate) fn is_for_whole_server(&self) -> bool {
-        self.server.is_some() && self.begins_with_basics()
     }
 
     /// The cases that are meant. Without a command, `--list` has those about all subjects.
@@ -213,7 +206,7 @@ impl Options {
         Ok(known)
     }
 
-    /// What is to be judged. A server has to answer: else nothing can be.
+    /// What is to be judged.
     pub(crate) fn subject(&self) -> Result<Subject, String> {
         let program = |command| {
             let mut program = Program::new(command);
@@ -249,7 +242,6 @@ impl Options {
         target.block.clone_from(&self.block_command);
         target.seed = self.random.seed;
         target.patience = self.patience()?;
-        target.check()?;
         Ok(target)
     }
 
@@ -288,8 +280,7 @@ impl Options {
 
     /// Whether all cases are tried though the basics fail: who asks for a report of everything gets that.
     pub(crate) fn goes_on(&self) -> bool {
-        let files = [&self.json, &self.junit, &self.html];
-        self.keep_going || self.verbose || files.into_iter().any(Option::is_some)
+        self.keep_going || self.verbose || self.files.are_wanted()
     }
 
     /// The command that judges the same subject in the same way, without a selection.
@@ -301,6 +292,7 @@ impl Options {
         words.extend(self.dialer.iter().map(|it| quoted("--dialer", it)));
         if let Some(server) = &self.server {
             words.push(server.clone());
+            words.extend(self.start.iter().map(|it| quoted("--start", it)));
             words.extend(self.ca.iter().map(|it| file("--ca", it)));
             words.extend(flag("--insecure", self.insecure));
             words.extend(self.key_file.iter().map(|it| file("--key-file", it)));
@@ -368,6 +360,7 @@ mod tests {
             "--json x",
             "--junit x",
             "--html x",
+            "--write-except-file x",
         ] {
             assert!(goes_on(args), "{args}");
         }

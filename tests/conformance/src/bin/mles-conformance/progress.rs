@@ -21,11 +21,16 @@ pub(crate) fn shown<T>(state: impl Fn() -> String + Send, work: impl FnOnce() ->
                     false => writeln!(io::stdout(), "… {line}"),
                 };
             }
-            if is_terminal {
-                let _ = write!(io::stderr(), "\r\x1b[K");
-            }
+            clear();
         });
         let _working = working;
         work()
     })
+}
+
+/// Removes the line of progress from a terminal.
+pub(crate) fn clear() {
+    if io::stderr().is_terminal() {
+        let _ = write!(io::stderr(), "\r\x1b[K");
+    }
 }

@@ -34,7 +34,7 @@ impl Aim {
 }
 
 /// What the command line needs so that a run includes this case.
-pub(crate) fn needed_for(case: &Case) -> &'static str {
+fn needed_for(case: &Case) -> &'static str {
     if case.is_about_clients() {
         "--client COMMAND"
     } else if !case.is_about_dialers() {

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{accepted, random_letters, refused};
+use crate::Target;
 use crate::case::{Case, case};
 use crate::server_test::{ServerTest, skip_if};
 use crate::wire::{Frame, Opcode};
@@ -58,16 +59,58 @@ fn case_of(vector: Value) -> Option<Case> {
     let run = move |test: &mut ServerTest| {
         let is_taken = code == Some(4011) && test.peer_key().is_ok();
         skip_if(is_taken, "the server takes peers")?;
-        let own = random_letters(EXAMPLE.len());
-        let payload = match is_valid {
-            true => with_own_channel(&payload, "").0,
-            // What is wrong stays as it is.
-            false => replace(&payload, EXAMPLE, &own),
-        };
-        refused(test, &Frame::new(opcode, payload), code, &what)
+        if is_valid {
+            let frame = Frame::new(opcode, with_own_channel(&payload, "").0);
+            return refused(test, &frame, code, &what).map(drop);
+        }
+
+        // What is wrong stays as it is.
+        let channel = random_letters(EXAMPLE.len());
+        let payload = replace(&payload, EXAMPLE, &channel);
+        let has_key = test.target().key.is_some();
+        let signed = with_auth(&payload, &channel, test.target()).filter(|_| has_key);
+        let lacks_auth = has_key && signed.is_none();
+        let frame = Frame::new(opcode, signed.unwrap_or(payload));
+        let came = refused(test, &frame, code, &what)?;
+        let why = "the server may have refused the header only for its auth; \
+                   test a server without a key";
+        skip_if(
+            came == Some(4001) && has_key || came.is_none() && lacks_auth,
+            why,
+        )
     };
-    let title = format!("{verdict}: {given}");
-    Some(case(name, run).title(title).connections(1))
+    let made = case(name, run).title(format!("{verdict}: {given}"));
+    Some(match clause {
+        "H1.7" => made.connections(1).should(),
+        _ => made.connections(1),
+    })
+}
+
+/// An invalid header with the `auth` that a server would expect if it overlooked the fault.
+/// `None` if the header has an `auth` already, or if its names are unknown.
+fn with_auth(payload: &[u8], channel: &str, target: &Target) -> Option<Vec<u8>> {
+    const UID: &str = r#""uid":"#;
+    let text = String::from_utf8_lossy(payload);
+    let value = serde_json::from_slice::<Value>(payload).unwrap_or_default();
+    let (uid, channel) = match (value["uid"].as_str(), value["channel"].as_str()) {
+        (Some(uid), Some(channel)) => (uid, channel),
+        _ if text.contains(r#""uid":"alice""#) && text.contains(channel) => ("alice", channel),
+        _ => return None,
+    };
+    if text.contains(r#""auth""#) || uid.len() > LONG {
+        return None;
+    }
+
+    let start = payload
+        .windows(UID.len())
+        .position(|it| it == UID.as_bytes())?;
+    let member = format!(r#""auth":"{:016x}","#, target.hash(uid, channel));
+    let signed = [&payload[..start], member.as_bytes(), &payload[start..]].concat();
+    // A header that is just too long has to keep its length.
+    Some(match payload.len() > 4096 {
+        true => fit(signed, payload.len()),
+        false => signed,
+    })
 }
 
 fn payload(vector: &Value) -> Option<Vec<u8>> {
@@ -83,6 +126,9 @@ fn is_hash(auth: Option<&str>) -> bool {
         (1..=16).contains(&auth.len()) && auth.bytes().all(|byte| byte.is_ascii_hexdigit())
     })
 }
+
+/// A header of more bytes is a test of a length.
+const LONG: usize = 2000;
 
 /// The channel of most vectors.
 const EXAMPLE: &str = "example";
@@ -156,7 +202,6 @@ fn sent(
     hash: impl Fn(&str, &str) -> u64,
     needs_auth: bool,
 ) -> Sent {
-    const LONG: usize = 2000;
     let text = |name: &str| expect[name].as_str().unwrap_or_default();
     let (mut own, channel) = with_own_channel(payload, text("channel"));
     let auth = expect["auth"].as_str();

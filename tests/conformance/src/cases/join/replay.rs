@@ -1,5 +1,8 @@
 //! What a joiner receives (section 5.2).
 
+use std::thread;
+use std::time::{Duration, Instant};
+
 use crate::case::{Case, Judged, Stop, case};
 use crate::server_test::{ServerTest, at_once, skip_if};
 use crate::session::{Message, Session};
@@ -8,6 +11,7 @@ pub(super) fn cases() -> Vec<Case> {
     vec![
         case("J2.3/join-while-others-send", join_while_others_send)
             .title("who joins while others send misses nothing, and hears nothing twice or out of order")
+            .wrong("The server copies the history and adds the member in two steps, and accepts messages in between.")
             .connections(4),
         case("J2.3/behind-a-long-replay", |test| long_replay(test, 10))
             .title("what is accepted while a long replay is under way comes behind it, in order")
@@ -25,9 +29,13 @@ fn told(alice: &mut Session, bob: &mut Session, messages: &[Message]) -> Judged 
 }
 
 fn join_while_others_send(test: &mut ServerTest) -> Judged {
-    const ROUNDS: u64 = 4;
-    const EACH: u64 = 16;
-    test.keeps(ROUNDS * EACH * 2 + 10, 0)?;
+    const ROUNDS: std::ops::Range<u32> = 4..40;
+    const TIME: Duration = Duration::from_millis(1500);
+    const EACH: usize = 40;
+    /// The pause after each message spreads them over the time that a join takes.
+    const PAUSE: Duration = Duration::from_micros(100);
+    const KEPT: usize = 2 * EACH + 10;
+    test.keeps(KEPT as u64, 0)?;
     let (mut alice, mut bob) = test.pair()?;
     let mut witness = test.join("witness")?;
     let last = test.marker();
@@ -35,30 +43,54 @@ fn join_while_others_send(test: &mut ServerTest) -> Judged {
         .map_err(Stop::on_the_way)?;
     let mut all = Vec::from(ServerTest::met());
     all.push(Message::text(&last));
-    for round in 1..=ROUNDS {
-        let mut joiner = test.open(&format!("joiner {round}"))?;
-        let texts =
-            |name| Vec::from_iter((0..EACH).map(|number| format!("{name} {round}.{number}")));
+
+    let began = Instant::now();
+    for round in (0..ROUNDS.end).take_while(|it| *it < ROUNDS.start || began.elapsed() < TIME) {
+        let mut joiner = test.open(&format!("joiner {}", round + 1))?;
+        let texts = |name| Vec::from_iter((0..EACH).map(|nth| format!("{name} {round}.{nth}")));
         let header = vec![test.header(joiner.who())];
         let speakers = [
-            (&mut alice, texts("alice")),
-            (&mut bob, texts("bob")),
-            (&mut joiner, header),
+            (&mut alice, texts("alice"), 0),
+            (&mut bob, texts("bob"), 0),
+            (&mut joiner, header, round),
         ];
-        at_once(speakers, |(from, texts)| {
-            texts.iter().try_for_each(|text| from.say(text))
+        at_once(speakers, |(from, texts, delay)| {
+            thread::sleep(PAUSE * delay);
+            let mut texts = texts.iter();
+            texts.try_for_each(|text| from.say(text).map(|()| thread::sleep(PAUSE)))
         })?;
-        // What the joiner receives is what there was before, and then what the witness receives.
         for _ in 0..EACH * 2 {
             let message = witness.message("what alice and bob have said");
             all.push(message.map_err(Stop::on_the_way)?);
         }
+
         let marker = test.marker();
         alice.say(&marker)?;
         witness.hears(&marker).map_err(Stop::on_the_way)?;
+        ends_like(&joiner.until(&marker)?, &all, KEPT - 1)?;
         all.push(Message::text(&marker));
-        joiner.hears_all(&all)?;
         joiner.leave();
+        // The senders read too, so that they do not lag.
+        bob.until(&marker).map_err(Stop::on_the_way)?;
+        alice.until(&format!("bob {round}.{}", EACH - 1))?;
+    }
+    Ok(())
+}
+
+/// A joiner has received the latest of all messages, and at least so many of them.
+fn ends_like(came: &[Message], all: &[Message], least: usize) -> Judged {
+    let shown = |message: Option<&Message>| message.map_or("nothing".into(), Message::to_string);
+    let (mut came, mut due) = (came.iter().rev(), all.iter().rev());
+    let mut later = "the marker".to_owned();
+    for count in 0.. {
+        match (came.next(), due.next()) {
+            (Some(came), Some(due)) if came.equals(due) => later = came.to_string(),
+            (None, due) if due.is_none() || count >= least => break,
+            (came, due) => {
+                let expected = format!("the joiner receives {} before {later}", shown(due));
+                return Err(Stop::fail(expected, shown(came)));
+            }
+        }
     }
     Ok(())
 }

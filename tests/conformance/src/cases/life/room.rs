@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use super::model::History;
 use crate::case::{Judged, Stop};
+use crate::random::Random;
 use crate::session::missed;
 use crate::{Event, Limits, Message, ServerTest, Session};
 
@@ -32,6 +33,8 @@ pub(super) struct Room<'a> {
     test: &'a mut ServerTest,
     members: Vec<Member>,
     history: History,
+    /// Chooses the fragments and the writes of all members.
+    framing: Random,
 }
 
 impl<'a> Room<'a> {
@@ -39,6 +42,7 @@ impl<'a> Room<'a> {
         Self {
             history: History::new(test.limits()),
             members: Vec::new(),
+            framing: Random::new(!test.target().seed),
             test,
         }
     }
@@ -79,9 +83,8 @@ impl<'a> Room<'a> {
             let (burst, later) = rest.split_at(rest.iter().take_while(fits).count().max(1));
             rest = later;
 
-            for message in burst {
-                self.members[sender].session.send(&message.frame())?;
-            }
+            let session = &mut self.members[sender].session;
+            session.send_freely(burst, &mut self.framing)?;
             for message in burst {
                 self.accept(sender, message, None)?;
             }
@@ -140,7 +143,7 @@ impl<'a> Room<'a> {
         }
         self.test.members_live()?;
         let mut session = self.test.open(uid)?.hearing_announcements();
-        session.say(&header)?;
+        session.send_freely(&[Message::text(&header)], &mut self.framing)?;
         let joiner = self.members.len();
         let joined = Instant::now();
         self.members.push(Member {
@@ -229,7 +232,13 @@ impl<'a> Room<'a> {
                 frames: 1,
                 ..message
             }),
-            other => Err(self.unexpected(index, expected, other)),
+            None => {
+                // The message may be missing because the server has closed its sender.
+                let mut members = self.members.iter_mut();
+                members.try_for_each(|member| member.session.is_still_open())?;
+                Err(self.unexpected(index, expected, None))
+            }
+            end => Err(self.unexpected(index, expected, end)),
         }
     }
 

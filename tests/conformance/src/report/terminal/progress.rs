@@ -1,14 +1,41 @@
 //! What is printed before all cases are tried: the basics, and the steps of `--first`.
 
-use super::Screen;
+use super::summary::shortened;
+use super::{Detail, Screen};
 use crate::cases::basics::BASICS;
-use crate::report::{Cause, Report, Status, count, counted};
-use crate::{Case, Verdict, Walk};
+use crate::report::{Cause, Report, STOPPED, Status, count, counted};
+use crate::{Case, Stop, Verdict, Walk};
 
 /// How many lines of a transcript are told of a case that is told alone.
 const LINES_ALONE: usize = 30;
 
 impl Screen {
+    /// A failure in two lines, as soon as it is known. The report has the details.
+    pub fn failure_in_brief(&mut self, verdict: &Verdict) {
+        if let Err(Stop::Fail { expected, came }) = &verdict.result {
+            let (name, level) = (&verdict.case.name, verdict.case.level());
+            self.line(format!("failed: {name} ({level})"));
+            self.line(format!(
+                "  {}; came: {}",
+                shortened(expected),
+                shortened(came)
+            ));
+        }
+    }
+
+    /// The report of a run that a signal has stopped.
+    pub fn interrupted(&mut self, report: &Report) {
+        let stopped = Err(Stop::Inconclusive(STOPPED.into()));
+        let mut judged = report.clone();
+        judged.verdicts.retain(|verdict| verdict.result != stopped);
+        self.causes(&judged);
+        let (done, all) = (judged.verdicts.len(), report.verdicts.len());
+        self.line(format!(
+            "\nStopped by a signal, after {done} of {all} cases."
+        ));
+        self.outcome(report);
+    }
+
     /// A line for each of the basics, unless all of them have passed.
     pub fn basics(&mut self, report: &Report) {
         let found = report.basics();
@@ -56,8 +83,12 @@ impl Screen {
         self.outcome(report);
     }
 
-    /// A line for a step that was walked.
+    /// A line for a step that was walked. Skipped cases appear only with `--only` or `--verbose`.
     pub fn step(&mut self, number: usize, title: &str, walk: &Walk) {
+        let is_empty = count(&walk.verdicts, Status::Skip) == walk.verdicts.len();
+        if is_empty && self.style.detail == Detail::Sections {
+            return;
+        }
         let passed = count(&walk.verdicts, Status::Pass);
         let known = walk.verdicts.len() - passed - count(&walk.verdicts, Status::Skip);
         let (cases, failures) = (counted(passed, "case"), counted(known, "known failure"));
@@ -75,13 +106,17 @@ impl Screen {
         };
         let sign = self.style.sign(status);
         self.line(format!("{number:>2}. {sign} {title}: {told}"));
-        self.left_out(&walk.verdicts, "      ");
+        if self.style.detail != Detail::Sections {
+            self.left_out(&walk.verdicts, "      ");
+        }
     }
 
-    /// A line for a step whose cases need another option.
-    pub fn step_not_tried(&mut self, number: usize, title: &str, needed: &str) {
-        let sign = self.style.sign(Status::Skip);
-        self.line(format!("{number:>2}. {sign} {title}: needs {needed}"));
+    /// The end of a walk that no case has stopped.
+    pub fn end_of_walk(&mut self, report: &Report) {
+        match count(&report.verdicts, Status::Pass) {
+            passed @ 1.. if self.style.detail == Detail::Sections => self.pass(report, passed),
+            _ => self.end(report),
+        }
     }
 
     /// The first case that has not passed, and how to go on.
@@ -111,10 +146,10 @@ impl Screen {
 mod tests {
     use std::time::Duration;
 
-    use super::super::{Detail, Style};
+    use super::super::Style;
     use super::*;
     use crate::wire::Trust;
-    use crate::{Stop, Subject, Target, cases, untried};
+    use crate::{Subject, Target, cases, untried};
 
     #[test]
     fn a_stop_counts_the_failures_that_it_does_not_show() {

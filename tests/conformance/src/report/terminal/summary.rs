@@ -128,7 +128,7 @@ impl Screen {
             Ok(()) => {}
             Err(Stop::Fail { expected, came }) => {
                 if let Some(wrong) = &verdict.case.wrong {
-                    self.line(format!("  wrong     {wrong}"));
+                    self.line(format!("  likely    {wrong}"));
                 }
                 self.line(format!("  expected  {}", shortened(expected)));
                 self.line(format!("  came      {}", shortened(came)));
@@ -199,7 +199,7 @@ fn first_of_clauses(causes: Vec<Cause<'_>>, tells_all: bool) -> (Vec<Cause<'_>>,
 }
 
 /// A text without its middle, if it is very long.
-fn shortened(text: &str) -> String {
+pub(super) fn shortened(text: &str) -> String {
     const MOST: usize = 300;
     const END: usize = 60;
     let count = text.chars().count();

@@ -9,6 +9,7 @@ use super::*;
 pub(crate) fn mutants() -> Vec<Mutant> {
     [
         base(),
+        framing::clients(),
         pitfalls::mutants(),
         entries::mutants(),
         private::mutants(),

@@ -106,7 +106,6 @@ impl Run {
             header[field] = value;
             plain(header)
         };
-        let nested = (0..17).fold(json!(0), |inner, _| json!([inner]));
         let (frame, code, duty) = self.pick(&[
             (
                 Frame::binary(text.clone()),
@@ -130,9 +129,9 @@ impl Run {
                 "`auth` must be a string (H1.5, H1.12)",
             ),
             (
-                with("deep", nested),
+                with("peer", json!(1)),
                 4000,
-                "a header nests at most 16 levels (H1.7, H1.12)",
+                "`peer` must be a boolean (H4.2, H1.12)",
             ),
             (
                 Frame::text(text.replacen('{', r#"{"a":1,"a":1,"#, 1)),

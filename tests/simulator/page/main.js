@@ -172,8 +172,8 @@ byId('step').onclick = stepForward;
 byId('play').onclick = () => (timer ? pause() : play(nextStop() ?? 0));
 byId('next').onclick = () => {
   const next = nextStop();
-  // On a phone, the stage begins below the screen. This brings it up, and keeps the guide in view.
-  if (byId('stage').getBoundingClientRect().bottom > innerHeight) byId('guide').scrollIntoView();
+  // On a phone, the stage begins below the screen.
+  if (matchMedia('(max-width: 34rem)').matches) byId('stage').scrollIntoView({ block: 'nearest' });
   if (timer) go(endOfChapter(position));
   else if (next) play(next);
   else if (nextScene()) loadScene(nextScene().name);

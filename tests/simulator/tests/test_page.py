@@ -171,8 +171,8 @@ class Page(unittest.TestCase):
         self.addCleanup(self.browser.call, "Emulation.clearDeviceMetricsOverride")
         self.choose(1)
         self.browser.evaluate("scrollTo(0, 0); document.querySelector('#next').click()")
-        self.assertGreaterEqual(self.each("#guide", "element.getBoundingClientRect().top")[0], -1)
-        self.assertLessEqual(self.each("#stage", "element.getBoundingClientRect().bottom")[0], 740)
+        self.assertGreaterEqual(self.each("#next", "element.getBoundingClientRect().top")[0], 0)
+        self.assertLessEqual(self.each("#stage", "element.getBoundingClientRect().bottom")[0], 741)
 
     def test_a_restarted_server_has_not_gained_what_it_had(self) -> None:
         self.choose(5)

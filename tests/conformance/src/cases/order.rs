@@ -58,7 +58,8 @@ pub const STEPS: &[Step] = &[
         name: "connect",
         goal: Interoperable,
         title: "Open a WebSocket over TLS",
-        cases: "T1.1/client-tls T1.5/upgrade T1.5/request-in-pieces T1.5/client-upgrade T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1 T1.7",
+        cases: "T1.1/client-tls T1.5/upgrade T1.5/request-in-pieces T1.5/client-upgrade \
+                T1.5/client-response-in-pieces T2.1 T2.3 T2.2 T2.5 T2.6 T2.7 T1.4 T1.2 T3.1 T1.7",
     },
     Step {
         name: "header",

@@ -36,7 +36,7 @@ pub(crate) struct Job {
     began: Instant,
     /// Whether the user has been told that the server is slow.
     is_slow: AtomicBool,
-    /// The verdicts so far. Whoever takes them writes the reports: the run itself, or a signal.
+    /// The verdicts so far. The end of the run or a signal takes them, and then writes the reports.
     finished: Mutex<Option<Vec<Verdict>>>,
     /// The server of `--start`.
     server: Mutex<Option<Started>>,

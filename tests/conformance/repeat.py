@@ -7,6 +7,7 @@ A case that depends on a race, or on what earlier runs have left on the server, 
 import argparse
 import asyncio
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -23,6 +24,8 @@ DELAY = 0.02
 CHUNKS_MAX = 16
 # The kernel's buffers could grow until they hide a slow reader from the server.
 SOCKET_BUFFER = 256 << 10
+# Each run has its own sequence of events.
+SEEDS = itertools.count(1)
 
 
 async def forward(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
@@ -72,13 +75,14 @@ async def start_proxy(port: int) -> asyncio.Server:
 
 
 async def passes(title: str, programs: Path, folder: Path, port: int) -> bool:
-    options = f"wss://127.0.0.1:{port} --insecure --peer-key-file key --json report.json".split()
+    seed = next(SEEDS)
+    options = f"wss://127.0.0.1:{port} --insecure --peer-key-file key --seed {seed} --json report.json".split()
     tester = await asyncio.create_subprocess_exec(
         programs / "mles-conformance", *options, cwd=folder, stdout=subprocess.PIPE
     )
     output, _ = await tester.communicate()
     report = json.loads((folder / "report.json").read_text())
-    conditions = f"{title}, load {os.getloadavg()[0]:.1f}, {report['seconds']:.0f} s"
+    conditions = f"{title}, seed {seed}, load {os.getloadavg()[0]:.1f}, {report['seconds']:.0f} s"
     print(f"{conditions}: {report['complete']} {report['summary']['MUST']}", flush=True)
     has_passed = report["complete"] == "pass" and not any(level["fail"] for level in report["summary"].values())
     if not has_passed:

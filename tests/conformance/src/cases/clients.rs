@@ -387,8 +387,8 @@ fn again_after_503(client: &mut ClientTest) -> Judged {
 fn waits(client: &mut ClientTest) -> Judged {
     close(client.member()?, 1012)?;
     match client.process.tries(Duration::from_secs(10))? {
-        0 => Err(Stop::fail("the client connects again", "not within 10 s")),
-        1..=10 => Ok(()),
+        // Reconnecting at all is only recommended (X2.2).
+        0..=10 => Ok(()),
         more => Err(Stop::fail("at most 10 tries in 10 s", format!("{more}"))),
     }
 }

@@ -27,7 +27,7 @@ const WITHOUT_LOCKS: &str = "?vfs=unix-none";
 pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags)?;
-    connection.busy_timeout(BUSY_TIMEOUT)?;
+    configure(&connection)?;
     connection.set_prepared_statement_cache_capacity(64);
     // The last connection would delete a damaged log, which the salvage needs.
     let keeps_log = wal::check(path).is_err();
@@ -89,7 +89,7 @@ pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Troubl
         .replace('?', "%3f")
         .replace('#', "%23");
     let connection = Connection::open_with_flags(format!("file:{written}{options}"), flags)?;
-    connection.busy_timeout(BUSY_TIMEOUT)?;
+    configure(&connection)?;
     if options == WITHOUT_LOCKS {
         // Otherwise SQLite deletes a damaged log when the connection closes.
         connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
@@ -100,6 +100,13 @@ pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Troubl
     }
     schema::add_views(&connection)?;
     Ok(connection)
+}
+
+fn configure(connection: &Connection) -> Result<(), Trouble> {
+    connection.busy_timeout(BUSY_TIMEOUT)?;
+    // Otherwise SQLite compiles a statement again for each value that might select a partial index.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
+    Ok(())
 }
 
 fn empty() -> Trouble {

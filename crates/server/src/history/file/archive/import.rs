@@ -234,11 +234,10 @@ impl Importer<'_, '_> {
 
     /// The previous message of an id's origin, and the position of the next one.
     fn neighbours(&self, channel: i64, id: EntryId) -> Result<(Neighbour, Option<u64>), Trouble> {
-        // With a bare parameter, SQLite would plan these statements again for each value.
         let before = "SELECT seq, ts, ifnull(stamp, 0) FROM archived \
-            WHERE channel = ? + 0 AND server = ? + 0 AND seq < ? + 0 ORDER BY seq DESC LIMIT 1";
+            WHERE channel = ? AND server = ? AND seq < ? ORDER BY seq DESC LIMIT 1";
         let after = "SELECT seq, ts, 0 FROM archived \
-            WHERE channel = ? + 0 AND server = ? + 0 AND seq > ? + 0 ORDER BY seq LIMIT 1";
+            WHERE channel = ? AND server = ? AND seq > ? ORDER BY seq LIMIT 1";
         let find = |select| {
             let mut select = self.tables.connection.prepare_cached(select)?;
             let found = select.query_row(key(channel, id), |row| {

@@ -19,6 +19,7 @@
 
 use std::collections::BTreeMap;
 
+use mles_common::io::thread::lock;
 use mles_sansio::Name;
 use rusqlite::Connection;
 
@@ -66,6 +67,7 @@ pub(crate) struct Archive {
 
 impl Archive {
     pub(crate) fn new(files: Files, settings: &ArchiveSettings) -> Self {
+        *lock(&files.shortage.permanent_bytes) = None;
         Self {
             settings: settings.clone(),
             files,
@@ -187,8 +189,19 @@ impl Archive {
     /// Call it after a step of a deletion, which has retired payload files and freed this many bytes.
     pub(crate) fn finish_removal(&mut self, bytes: i64) -> Result<(), Trouble> {
         self.files.sync()?;
-        self.upkeep.grow(-bytes);
+        self.resize(-bytes);
         Ok(())
+    }
+
+    /// Accounts for a change of the channels' sizes that has bypassed [`Tables`].
+    fn resize(&mut self, bytes: i64) {
+        self.upkeep.grow(bytes);
+        self.forget_permanent_bytes();
+    }
+
+    /// Call it when the sizes of the channels may have changed in an unknown way.
+    pub(crate) fn forget_permanent_bytes(&self) {
+        *lock(&self.files.shortage.permanent_bytes) = None;
     }
 
     /// Adds the messages of the window's table that the archive has missed. The backlog must be empty.
@@ -247,6 +260,7 @@ impl Archive {
     /// Call it after a rollback.
     pub(crate) fn forget_transaction(&mut self, connection: &Connection) {
         self.upkeep.start_over();
+        self.forget_permanent_bytes();
         // Otherwise the next transaction, or the next start, does it.
         let _ = self.files.settle(connection);
     }

@@ -60,6 +60,8 @@ pub(crate) struct Database {
     channels: HashMap<Name, i64>,
     /// Channels that users have deleted while the server runs, each with the time up to which nothing of it is written.
     forgotten: HashMap<String, i64>,
+    /// SQLite's `data_version`, which changes when another program writes to the file.
+    data_version: i64,
     /// The highest number of an entry so far. SQLite would use that of a deleted one again.
     last_id: i64,
     /// Numbers of entries that the node has dropped, the lowest last.
@@ -145,6 +147,7 @@ impl Database {
             log: identity(log_of(path).metadata()),
             channels: HashMap::new(),
             forgotten: HashMap::new(),
+            data_version: 0,
             last_id,
             dropped: Vec::new(),
             limit: u64::MAX,
@@ -205,6 +208,13 @@ impl Database {
         let _ = self.flusher.log.extend(frames); // The transaction may fit all the same.
 
         self.channels.clear();
+        let version = number(&self.connection, "PRAGMA data_version")?;
+        if std::mem::replace(&mut self.data_version, version) != version
+            && let Some(archive) = &self.archive
+        {
+            archive.forget_permanent_bytes();
+        }
+
         let select = "SELECT channel, ts FROM forgotten";
         let mut select = self.connection.prepare_cached(select)?;
         let rows = select.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?;

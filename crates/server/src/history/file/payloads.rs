@@ -7,8 +7,8 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 
 use mles_common::io::file::{create_private_folder, sync_folder};
 use mles_sansio::EntryId;
@@ -62,6 +62,8 @@ pub(crate) struct Shortage {
     pub(crate) has_refused: AtomicBool,
     /// Whether it has refused a message recently, and no room was made since.
     pub(crate) is_full: AtomicBool,
+    /// The size of the channels that are kept forever, or `None` if it has to be measured again.
+    pub(crate) permanent_bytes: Mutex<Option<i64>>,
 }
 
 impl Files {

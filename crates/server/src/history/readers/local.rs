@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
+use mles_common::io::thread::lock;
 use mles_sansio::EntryId;
 use mles_sansio::history::{
     Archived, Fetch, Fetched, Position, Progress, Retentions, Rows, answer,
@@ -104,8 +105,17 @@ impl FileReader for ReadPool {
         if !is_small && free.is_ok_and(|free| free < FREE_MIN) {
             return false;
         }
-        let fits =
-            |connection: &_| room::fits(connection, retentions, channel, cost as i64, is_small);
+        let estimate = *lock(&self.shortage.permanent_bytes);
+        let fits = |connection: &_| {
+            room::fits(
+                connection,
+                retentions,
+                estimate,
+                channel,
+                cost as i64,
+                is_small,
+            )
+        };
         self.read(false, fits).unwrap_or(true) // The commit has the last word.
     }
 

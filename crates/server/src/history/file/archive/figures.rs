@@ -11,7 +11,6 @@ use super::notes::{
     FULL_AT, FULL_BYTES, PAYLOAD_LOST_AT, REFUSED_AT, REFUSED_ROOM, SALVAGE_LOST, SALVAGE_UNSURE,
     noted,
 };
-use super::upkeep::permanent_bytes;
 use super::write::Tables;
 use crate::history::base::health::{Figures, Salvaged};
 use crate::history::file::payload_file::Flaw;
@@ -80,7 +79,7 @@ impl Archive {
         if is_recent(REFUSED_AT)? {
             let limit = limit.max(noted(connection, "bytes")?.unwrap_or(0));
             let tables = Tables::new(connection, &mut self.files, &self.settings.retentions);
-            let room = limit.saturating_sub(permanent_bytes(&tables)? as u64);
+            let room = limit.saturating_sub(tables.permanent_bytes()? as u64);
             let refused_with = noted(connection, REFUSED_ROOM)?;
             figures.is_refusing = Some(room) <= refused_with;
             // Otherwise the refused messages would bring the warning back when they take the new room.

@@ -36,14 +36,14 @@ impl Archive {
                     file.add_checksum(connection, checksum)?;
                     if file.is_lost {
                         file.mark_returned(connection)?;
-                        self.upkeep.grow(file.size as i64);
+                        self.resize(file.size as i64);
                     }
                 }
                 Err(flaw) => {
                     self.missing.insert(file.id, flaw);
                     if !file.is_lost {
                         file.mark_lost(connection)?;
-                        self.upkeep.grow(-(file.size as i64));
+                        self.resize(-(file.size as i64));
                         lost += 1;
                     }
                 }

@@ -11,13 +11,13 @@
 
 use std::sync::atomic::Ordering;
 
+use mles_common::io::thread::lock;
 use mles_sansio::history::{Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Record, envelope};
 use rusqlite::{Connection, params};
 
 use super::notes::{REFUSED_AT, REFUSED_ROOM, note, noted};
 use super::refused;
-use super::upkeep::permanent_bytes;
 use super::write::{ROW_COST, Tables};
 use crate::history::base::changes::Stored;
 use crate::history::file::payloads::INLINE_MAX;
@@ -28,8 +28,9 @@ use crate::history::file::trouble::Trouble;
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Room {
     pub(super) limit: i64,
-    /// The size of the permanent messages is at most this. Measuring it reads every channel.
+    /// The size of the permanent messages is at most this, even with those that are yet to be added.
     pub(super) permanent: Option<i64>,
+    /// Whether the transaction has replaced that estimate with the true size.
     pub(super) is_measured: bool,
 }
 
@@ -56,9 +57,11 @@ pub(super) fn target(limit: i64, protected: i64) -> i64 {
 }
 
 /// Whether the size limit leaves room for a file, even if older messages have to go for it.
+/// `estimate` is the size of the permanent messages that the writer knows.
 pub(crate) fn fits(
     connection: &Connection,
     retentions: &Retentions,
+    estimate: Option<i64>,
     channel: &str,
     cost: i64,
     may_use_reserve: bool,
@@ -67,21 +70,37 @@ pub(crate) fn fits(
         return Ok(true);
     };
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-    let is_permanent = |name: &str| retentions.kept(name) == Some(Retention::Forever);
+    let fits_beside = |permanent: i64| {
+        let most = match is_permanent(retentions, channel) {
+            true if may_use_reserve => limit - spared(limit),
+            true => reserve_start(limit),
+            false => target(limit, permanent),
+        };
+        permanent + cost <= most
+    };
 
+    // Only the file can justify a refusal, because another program may have made room.
+    Ok(
+        estimate.is_some_and(fits_beside)
+            || fits_beside(measure_permanent(connection, retentions)?),
+    )
+}
+
+fn is_permanent(retentions: &Retentions, channel: &str) -> bool {
+    retentions.kept(channel) == Some(Retention::Forever)
+}
+
+/// The size of the permanent messages. It reads the row of every channel.
+fn measure_permanent(connection: &Connection, retentions: &Retentions) -> Result<i64, Trouble> {
     let mut select = connection.prepare_cached("SELECT name, bytes FROM kept WHERE bytes > 0")?;
     let mut permanent = 0;
     for row in select.query_map([], |row| <(String, i64)>::try_from(row))? {
         let (name, bytes) = row?;
-        permanent += if is_permanent(&name) { bytes } else { 0 };
+        if is_permanent(retentions, &name) {
+            permanent += bytes;
+        }
     }
-
-    Ok(permanent + cost
-        <= match is_permanent(channel) {
-            true if may_use_reserve => limit - spared(limit),
-            true => reserve_start(limit),
-            false => target(limit, permanent),
-        })
+    Ok(permanent)
 }
 
 pub(super) fn cost_of(record: &Record) -> i64 {
@@ -90,7 +109,19 @@ pub(super) fn cost_of(record: &Record) -> i64 {
 
 impl Tables<'_> {
     pub(super) fn is_permanent(&self, channel: &str) -> bool {
-        self.retentions.kept(channel) == Some(Retention::Forever)
+        is_permanent(self.retentions, channel)
+    }
+
+    /// The size of the permanent messages, as the table `kept` shows it. After one measurement,
+    /// [`store_growth`](Self::store_growth) keeps it current.
+    pub(super) fn permanent_bytes(&self) -> Result<i64, Trouble> {
+        let remembered = &self.files.shortage.permanent_bytes;
+        if let Some(bytes) = *lock(remembered) {
+            return Ok(bytes);
+        }
+        let bytes = measure_permanent(self.connection, self.retentions)?;
+        *lock(remembered) = Some(bytes);
+        Ok(bytes)
     }
 
     /// Counts these bytes as permanent, unless they would reach into the reserve.
@@ -104,7 +135,7 @@ impl Tables<'_> {
             self.room = Room {
                 // A lower limit applies only after the guard's delay.
                 limit: (self.room.limit).max(noted(self.connection, "bytes")?.unwrap_or(0) as i64),
-                permanent: Some(permanent_bytes(self)?),
+                permanent: Some(self.permanent_bytes()?),
                 is_measured: true,
             };
         }

@@ -335,6 +335,45 @@ fn a_full_archive_refuses_files_first_and_leaves_room_for_other_senders() {
     assert_eq!(archive.numbers("room"), expected);
 }
 
+/// V4.8: the writer remembers the size of the permanent messages between its transactions.
+#[test]
+fn a_full_archive_uses_the_room_that_a_deletion_has_made() {
+    for is_by_another_program in [false, true] {
+        let mut archive = Fixture::new(&[("", "forever")], 100_000);
+        let now = archive.now;
+        let photo = |channel, seq| vec![message(channel, (1, seq), now + seq, 40_000)];
+        archive.add(photo("old", 1), Vec::new());
+        archive.add(photo("room", 1), Vec::new());
+        archive.add(photo("room", 2), Vec::new());
+        assert_eq!(archive.numbers("room"), [1]);
+
+        if is_by_another_program {
+            let forget =
+                "DELETE FROM archived WHERE id = 1; UPDATE kept SET bytes = 0 WHERE name = 'old'";
+            connect(&archive.path)
+                .unwrap()
+                .execute_batch(forget)
+                .unwrap();
+        } else {
+            let changes = Changes {
+                deletions: vec![history::Deletion::new(
+                    "old".into(),
+                    history::IdRange::new(1, 1, 1),
+                    now + 1,
+                )],
+                ..Changes::default()
+            };
+            archive.database.begin().unwrap();
+            archive.database.apply(&Turn::default(), &changes).unwrap();
+            archive.database.commit().unwrap();
+        }
+
+        archive.add(photo("room", 3), Vec::new());
+        archive.add(photo("room", 4), Vec::new());
+        assert_eq!(archive.numbers("room"), [1, 3]);
+    }
+}
+
 /// V4.8: the window has lost the first two photos, or none.
 #[test]
 fn a_refused_message_is_archived_from_the_window_when_there_is_room() {

@@ -180,7 +180,7 @@ impl Upkeep {
             .map(|it| it.bytes)
             .sum();
         self.protected = bytes_of(tables, Kept::is_protected)?;
-        if permanent_bytes(tables)? < reserve_start(self.limit) {
+        if tables.permanent_bytes()? < reserve_start(self.limit) {
             tables.reset_reserve()?;
         }
         self.expiring.clear();
@@ -276,11 +276,6 @@ impl Kept {
     fn is_protected(&self) -> bool {
         self.counts() && [Some(self.accepted), self.wanted].contains(&Some(Retention::Forever))
     }
-}
-
-/// The size of the channels that the settings keep forever.
-pub(super) fn permanent_bytes(tables: &Tables<'_>) -> Result<i64, Trouble> {
-    bytes_of(tables, |channel| channel.wanted == Some(Retention::Forever))
 }
 
 /// The size that counts towards the limit.

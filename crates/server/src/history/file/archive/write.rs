@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use mles_common::io::thread::lock;
 use mles_sansio::history::{Deletion, HoleKind, Loss, Retention, Retentions};
 use mles_sansio::{EntryId, Name, NodeId};
 use rusqlite::{Connection, OptionalExtension, Params, params};
@@ -93,7 +94,7 @@ impl<'a> Tables<'a> {
     /// Updates the sizes of the channels. Returns by how many bytes the archive has grown.
     pub(crate) fn finish(mut self) -> Result<i64, Trouble> {
         let latest = "SELECT 1 FROM kept WHERE id = ? AND retention = 'latest'";
-        for (name, channel) in std::mem::take(&mut self.channels) {
+        for (name, channel) in self.channels.clone() {
             let is_latest = self.retentions.kept(&name) == Some(Retention::Latest);
             if is_latest && self.connection.prepare_cached(latest)?.exists([channel])? {
                 self.expire_all_but_newest(channel, REPLACED_MAX)?;
@@ -114,6 +115,13 @@ impl<'a> Tables<'a> {
                 [bytes, channel],
             )?;
         }
+
+        // Permanent channels change only when a transaction adds to them.
+        if let Some(permanent) = &mut *lock(&self.files.shortage.permanent_bytes) {
+            let channels = (self.channels.iter()).filter(|(name, _)| self.is_permanent(name));
+            *permanent += channels.filter_map(|(_, id)| growth.get(id)).sum::<i64>();
+        }
+
         let sum = growth.values().sum();
         self.stored_growth += sum;
         Ok(sum)

@@ -9,6 +9,7 @@ use mles_sansio::alert::prefix;
 use mles_sansio::unstable::Captioned;
 use mles_sansio::{Kind, Record};
 use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::canonical_combining_class;
 
 pub(crate) mod fuzz;
 
@@ -31,6 +32,11 @@ static REPLACEMENTS: LazyLock<BTreeMap<char, String>> = LazyLock::new(|| {
     }
     replacements
 });
+
+/// What each character up to U+07FF folds to, if that is one character, whatever its neighbours are.
+/// The range includes the Latin, Greek, Cyrillic, Hebrew and Arabic letters.
+static SIMPLE_FOLDS: LazyLock<Vec<Option<char>>> =
+    LazyLock::new(|| ('\0'..='\u{7ff}').map(simple_fold).collect());
 
 /// The folded words and phrases that a message must contain.
 #[derive(Debug)]
@@ -112,23 +118,34 @@ fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
-    // No character combines with an ASCII character that follows it, so each run can be normalised alone.
-    let (mut folded, mut rest) = (String::with_capacity(text.len()), text);
-    while !rest.is_empty() {
-        let (ascii, after) = split_run(rest, true);
-        let (other, after) = split_run(after, false);
-        let start = folded.len();
-        folded.push_str(ascii);
-        folded[start..].make_ascii_lowercase();
-        fold_unicode(other, &mut folded);
-        rest = after;
+
+    // Nothing is reordered across a simple character, so the runs between them can be normalised alone.
+    let simple_folds: &[_] = &SIMPLE_FOLDS;
+    let mut folded = String::with_capacity(text.len());
+    let mut run_start = 0;
+    for (at, character) in text.char_indices() {
+        if let Some(Some(simple)) = simple_folds.get(character as usize) {
+            if run_start < at {
+                fold_unicode(&text[run_start..at], &mut folded);
+            }
+            folded.push(*simple);
+            run_start = at + character.len_utf8();
+        }
     }
+    fold_unicode(&text[run_start..], &mut folded);
     folded
 }
 
-fn split_run(text: &str, is_ascii: bool) -> (&str, &str) {
-    let end = text.bytes().position(|byte| byte.is_ascii() != is_ascii);
-    text.split_at(end.unwrap_or(text.len()))
+/// The folded base letter of a character, if the search ignores the rest of the character.
+fn simple_fold(character: char) -> Option<char> {
+    let base = character.nfkd().next()?;
+    let [whole, alone] = [character, base].map(|part| {
+        let mut folded = String::new();
+        fold_unicode(&part.to_string(), &mut folded);
+        folded
+    });
+    let is_simple = canonical_combining_class(base) == 0 && whole == alone;
+    whole.parse().ok().filter(|_| is_simple)
 }
 
 fn fold_unicode(text: &str, folded: &mut String) {
@@ -180,6 +197,27 @@ mod tests {
                 assert!(!matches(search, uid, Frame::binary(text.to_owned())));
                 let photo = Frame::binary(format!("\0\0\0{text}\0note"));
                 assert_eq!(matches(search, uid, photo), expected, "{}", case["id"]);
+            }
+        }
+    }
+
+    #[test]
+    fn the_table_of_simple_characters_changes_no_result() {
+        // Marks of several combining classes, of which the search keeps some.
+        let marks = [
+            "",
+            "\u{301}",
+            "\u{345}",
+            "\u{3099}",
+            "\u{5b4}\u{323}",
+            "\u{e48}\u{e38}",
+        ];
+        for character in '\0'..'\u{900}' {
+            for mark in marks {
+                let text = format!("Я{mark}{character}{mark}{character}");
+                let mut expected = String::new();
+                fold_unicode(&text, &mut expected);
+                assert_eq!(fold(&text), expected, "{text:?}");
             }
         }
     }

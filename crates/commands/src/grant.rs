@@ -228,7 +228,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
     };
     let shared_key = command.shared_key.as_ref();
     let (content, offer) =
-        key_file::offer_to_operator((file.content(), granted.content), added, shared_key);
+        key_file::offer_to_operator(text.rules(), granted.content, added, shared_key);
     file.write(&content)?;
     let is_confirmed = key_file::confirm(&command.server, &file)
         .inspect(|warning| say(warning))

@@ -14,7 +14,6 @@ use mles_server::base::locked_file::{LockedFile, READ_MAX, remove_leftover};
 use mles_server::base::terminal::say;
 use mles_server::base::text_file;
 use mles_server::keys;
-use mles_server::keys::edit::KeyText;
 use mles_server::keys::{KeyList, KeysWatch, Line, labels};
 
 use super::replace::for_link;
@@ -36,8 +35,8 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     }
 
     let shared_key = invitation.shared_key.as_ref();
-    let (after, offer) =
-        key_file::offer_to_operator((&before, after), &line.0.channels, shared_key);
+    let earlier = list.lines.iter().rev().skip(1).map(|(_, other)| &other.0);
+    let (after, offer) = key_file::offer_to_operator(earlier, after, &line.0.channels, shared_key);
     locked.write(&after)?;
     let is_private = is_new && key_file::give_to_service(&file.path).is_none();
 
@@ -208,28 +207,29 @@ pub(crate) fn with_line(
         shared_key,
         ..
     } = invitation;
-    let parse = |bytes: &[u8]| KeyList::parse(bytes, shared_key.as_ref());
     let mistake = |mistakes| keys::first_mistake(&keys::about(file, mistakes));
     let text = text_file::decode(before);
-    let count = match text.trim_ascii() {
-        "" => 0,
-        _ => parse(before).map_err(mistake)?.lines.len(),
+    let content = match text.trim_ascii() {
+        "" => keys::HEADING.as_bytes(),
+        _ => before,
     };
-    line.0.key = KeyText::new(before, shared_key.as_ref())?.distinct_key()?;
+    let mut list = KeyList::parse(content, shared_key.as_ref()).map_err(mistake)?;
+
+    let rules = list.lines.iter().map(|(_, other)| &other.0);
+    line.0.key = keys::distinct_key(rules, shared_key.as_ref())?;
     link.key.clone_from(&line.0.key);
+
     let heading = if before.is_empty() { keys::HEADING } else { "" };
     let after = text_file::append(&text, &format!("{heading}{line}\n"));
-    if after.len() as u64 > keys::BYTES_MAX || count == keys::LINES_MAX {
+    if after.len() as u64 > keys::BYTES_MAX || list.lines.len() == keys::LINES_MAX {
         return Err(format!(
             "'{}' is full: delete lines that are not used",
             file.path.display()
         ));
     }
-    match parse(&after) {
-        Ok(list) if list.lines.len() == count + 1 && list.lines[count].1 == *line => {
-            Ok((after, list))
-        }
-        Ok(_) | Err(_) => Err(format!(
+    match list.add_last_line(&after) {
+        Some(added) if added == line => Ok((after, list)),
+        Some(_) | None => Err(format!(
             "a line can't be added to '{}': save it in UTF-8, with a line feed after each line",
             file.path.display()
         )),

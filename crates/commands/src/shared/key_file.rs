@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use mles_common::io::clock::Clock;
 use mles_common::io::file::NamedFile;
 use mles_sansio::Key;
-use mles_sansio::access::Channels;
+use mles_sansio::access::{Channels, Rule};
 use mles_server::base::installation::owner;
 use mles_server::base::locked_file::LockedFile;
 use mles_server::base::terminal::say;
@@ -31,28 +31,29 @@ pub(crate) fn why_missing(settings: &Settings) -> &'static str {
     }
 }
 
-/// Names new channels on the operator's line, so that her page offers them. `before` is the file without the change
-/// that has added `channels`. Returns the new content, and a sentence for the operator.
-pub(crate) fn offer_to_operator(
-    (before, after): (&[u8], Vec<u8>),
+/// Names new channels on the operator's line, so that her page offers them. `earlier` are the rules from before the
+/// change that has added `channels`. Returns the new content, and a sentence for the operator.
+pub(crate) fn offer_to_operator<'a>(
+    earlier: impl Iterator<Item = &'a Rule> + Clone,
+    after: Vec<u8>,
     channels: &[Channels],
     shared_key: Option<&Key>,
 ) -> (Vec<u8>, Option<String>) {
-    let offer = || {
-        let earlier = KeyText::new(before, shared_key).ok()?;
-        let is_named = |channel| {
-            earlier
-                .numbered_rules()
-                .any(|(_, rule)| rule.channels.contains(channel))
-        };
-        // A line that names a private channel changes who may join it.
-        let is_public = |channel: &Channels| matches!(channel, Channels::One(name) if !is_omitted_from_links(name));
-        let new = channels
-            .iter()
-            .filter(|channel| is_public(channel) && !is_named(channel));
+    let is_named = |channel| (earlier.clone()).any(|rule| rule.channels.contains(channel));
+    // A line that names a private channel changes who may join it.
+    let is_public =
+        |channel: &Channels| matches!(channel, Channels::One(name) if !is_omitted_from_links(name));
+    let new = channels
+        .iter()
+        .filter(|channel| is_public(channel) && !is_named(channel));
+    let new = Vec::from_iter(new.cloned());
+    if new.is_empty() {
+        return (after, None);
+    }
 
+    let offer = || {
         let text = KeyText::new(&after, shared_key).ok()?;
-        let granted = text.offer(&Vec::from_iter(new.cloned()), now()).ok()?;
+        let granted = text.offer(&new, now()).ok()?;
         let labels = BTreeSet::from_iter(granted.rules.iter().map(|rule| &*rule.who));
         let labels = Vec::from_iter(labels).join(" and ");
         let fits = granted.content.len() as u64 <= keys::BYTES_MAX;
@@ -71,7 +72,8 @@ pub(crate) fn now() -> u64 {
 
 /// The first error in the file, if it has any.
 pub(crate) fn first_error(file: &NamedFile, text: &KeyText<'_>) -> Option<String> {
-    (!text.errors.is_empty()).then(|| keys::first_mistake(&keys::about(file, text.errors.clone())))
+    let errors = text.errors();
+    (!errors.is_empty()).then(|| keys::first_mistake(&keys::about(file, errors)))
 }
 
 /// Explains what an error in the file means for the server.

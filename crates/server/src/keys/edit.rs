@@ -18,8 +18,6 @@ pub struct KeyText<'a> {
     text: String,
     pub(super) shared: Option<&'a Key>,
     pub(super) lines: Survey,
-    /// The errors because of which a server accepts no new access from this file.
-    pub errors: Vec<String>,
 }
 
 /// Changes of a [`KeyText`].
@@ -66,10 +64,14 @@ impl<'a> KeyText<'a> {
             shared,
             lines: Survey::new(&text),
             text,
-            errors: KeyList::parse_for_server(content, shared)
-                .err()
-                .unwrap_or_default(),
         })
+    }
+
+    /// The errors because of which a server accepts no new access from this file.
+    #[must_use]
+    pub fn errors(&self) -> Vec<String> {
+        let list = KeyList::parse_for_server(self.text.as_bytes(), self.shared);
+        list.err().unwrap_or_default()
     }
 
     /// The lines without errors, with their numbers.
@@ -80,7 +82,8 @@ impl<'a> KeyText<'a> {
             .map(|(number, rule)| (*number, rule))
     }
 
-    pub(super) fn rules(&self) -> impl Iterator<Item = &Rule> + Clone {
+    /// The lines without errors.
+    pub fn rules(&self) -> impl Iterator<Item = &Rule> + Clone {
         self.lines.rules.iter().map(|(_, rule)| rule)
     }
 
@@ -142,14 +145,27 @@ impl<'a> KeyText<'a> {
 
     /// The new content, if a server will read it as intended.
     pub(super) fn apply(&self, edit: &Edit<'_>) -> Result<Vec<u8>, String> {
-        let content = text_file::map_lines(&self.text, |line| match Line::parse(line) {
-            Ok(parsed) => {
-                let Line(rule) = parsed?;
-                rewrite(line, &rule, edit.changed.get(&rule)?)
+        let mut lines = Vec::from_iter(self.text.lines().map(str::to_owned));
+        let mut change = |number: usize, new: &dyn Fn(&str) -> Option<String>| {
+            if let Some(line) = new(&lines[number - 1]) {
+                lines[number - 1] = line;
             }
-            Err(_) if edit.revokes(&FaultyLine::new(line)) => revoked_forms(line).next(),
-            Err(_) => None,
-        });
+        };
+        for (number, rule) in &self.lines.rules {
+            change(*number, &|line| {
+                rewrite(line, rule, edit.changed.get(rule)?)
+            });
+        }
+        for (number, _) in self
+            .lines
+            .faulty
+            .iter()
+            .filter(|(_, line)| edit.revokes(line))
+        {
+            change(*number, &|line| revoked_forms(line).next());
+        }
+        let content = String::from_iter(lines.into_iter().map(|line| line + "\n"));
+
         let added = edit
             .added
             .iter()

@@ -62,7 +62,7 @@ impl KeyText<'_> {
         for lines in &mut keys {
             // A rate belongs to the key, even if it stands in an expired line (A8.1).
             let rate = lines_of(lines[0].key.clone()).find_map(|rule| rule.rate);
-            let key = self.distinct_key()?;
+            let key = distinct_key(self.rules(), self.shared)?;
             for rule in lines {
                 (rule.key, rule.rate, rule.end) = (key.clone(), rate, end.or(rule.end));
             }
@@ -75,22 +75,26 @@ impl KeyText<'_> {
             was_revoked,
         })
     }
+}
 
-    /// A file has an error if one of its keys ends with another. A random key often ends with a very short one.
-    pub fn distinct_key(&self) -> Result<Option<Key>, String> {
-        for _ in 0..1000 {
-            let key = new_key()?;
-            let bytes = key.as_ref().map_or(&[][..], Key::as_bytes);
-            let mut others = self
-                .rules()
-                .filter_map(|rule| rule.key.as_ref())
-                .chain(self.shared);
-            if !others.any(|other| bytes.ends_with(other.as_bytes())) {
-                return Ok(key);
-            }
+/// A new key. A file has an error if one of its keys ends with another, and a random key often ends
+/// with a very short one.
+///
+/// # Errors
+/// There is no randomness, or the other keys leave no choice.
+pub fn distinct_key<'a>(
+    rules: impl Iterator<Item = &'a Rule> + Clone,
+    shared: Option<&'a Key>,
+) -> Result<Option<Key>, String> {
+    let others = rules.filter_map(|rule| rule.key.as_ref()).chain(shared);
+    for _ in 0..1000 {
+        let key = new_key()?;
+        let bytes = key.as_ref().map_or(&[][..], Key::as_bytes);
+        if !(others.clone()).any(|other| bytes.ends_with(other.as_bytes())) {
+            return Ok(key);
         }
-        Err("every new key ends with one of its keys: delete the shortest keys".to_owned())
     }
+    Err("every new key ends with one of its keys: delete the shortest keys".to_owned())
 }
 
 /// 130 random bits.

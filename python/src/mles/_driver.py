@@ -92,6 +92,9 @@ class Driver:
         self._problem = "the server did not respond in time"
         self._awaits_reader = False  # The loop has to be woken when the program takes a message.
         self._changed = asyncio.Event()
+        # The writer and the supervisor have their own events, because `_changed` would wake them for each message.
+        self._has_frames = asyncio.Event()
+        self._began_skipping = asyncio.Event()
         self._callbacks = Callbacks()
         self._is_leaving = False  # The client is closing, or the program is exiting.
         self._lost_connections = 0
@@ -181,6 +184,7 @@ class Driver:
         message = self.protocol.send(data, MethodType(_resolve, outcome))
         message.is_quiet = is_own_warning(data)
         self._warn_of_rate()
+        self._has_frames.set()
         self._notify()
         try:
             if timeout is None:
@@ -259,12 +263,14 @@ class Driver:
                 self._callbacks.call(partial(self._on_status, status))
 
     def _note_progress(self) -> None:
-        """Updates the position and the status, and wakes the callers."""
+        """Updates the position and the status, and wakes the writer and the callers."""
         self.inbox.move_to(self.protocol.place)
         if self.status.state == "connecting" and self.protocol.is_joined:
             self._set_status(Status("joined"))
         self._warn_of_unstored()
         self._warn_of_rate()
+        if self.protocol.has_frames:
+            self._has_frames.set()
         self._notify()
 
     def _warn_of_rate(self) -> None:
@@ -449,6 +455,7 @@ class Driver:
                     )
                     if self._is_full():  # A receipt or a report is behind messages for which there is no room.
                         protocol.skip_messages()
+                        self._began_skipping.set()
                 if (message := protocol.received(await socket.recv())) is not None:
                     self.inbox.add(message, protocol.last_sent, protocol.place)
                 self._note_progress()
@@ -460,7 +467,11 @@ class Driver:
                 frames = self._next_frames() if socket.state is State.OPEN else []
                 if len(frames) > 1:
                     socket.write_together(frames[:-1])
-                await (socket.upload(frames[-1], self._note_upload) if frames else self._changed.wait())
+                if frames:
+                    await socket.upload(frames[-1], self._note_upload)
+                else:
+                    self._has_frames.clear()
+                    await self._has_frames.wait()
         await asyncio.Event().wait()  # The reader ends the connection, after it has read what has arrived.
 
     def _next_frames(self) -> list[str | bytes]:
@@ -490,7 +501,9 @@ class Driver:
         if not self.protocol.is_joined:
             self._problem = "the server did not respond in time"
             return
-        await self._until(lambda: self.protocol.is_skipping)
+        while not self.protocol.is_skipping:
+            self._began_skipping.clear()
+            await self._began_skipping.wait()
         await self._until_read(lambda: not self.inbox)
         self._problem = "the client fetches the messages for which it had no room"
 

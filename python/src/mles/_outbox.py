@@ -62,6 +62,11 @@ class Outbox:
         """Whether the client needs a receipt."""
         return bool(self._unconfirmed or self._without_id)
 
+    @property
+    def has_unwritten(self) -> bool:
+        """Whether a message has yet to be written on this connection."""
+        return bool(self._to_write)
+
     def add(self, message: Outgoing) -> None:
         self._unconfirmed.append(message)
         self._to_write.append(message)

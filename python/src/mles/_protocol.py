@@ -131,6 +131,11 @@ class Protocol:
         return self._session is not None and self._session.is_skipping
 
     @property
+    def has_frames(self) -> bool:
+        """Whether frames wait for this connection. `next_frame` may still hold them back."""
+        return self._session is not None and (self._session.owes_placeholder or self.outbox.has_unwritten)
+
+    @property
     def place(self) -> Place | None:
         """The position or cursor after the last frame, without `sent`. None if this is no place to resume."""
         if self._has_gap or self._compares_payloads:  # A later client must find a gap that no message has reported.

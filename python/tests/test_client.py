@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import os
+import signal
 import socket
 import subprocess
 import threading
@@ -14,6 +15,7 @@ from unittest import mock
 
 import mles
 import mles.aio
+from mles._driver import Driver
 from servers import PATIENCE, PROGRAM, Network, Server, clean_environment
 
 SECRET = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8"
@@ -158,6 +160,15 @@ class Errors(WithServer):
                 mles.publish(server.url, bytes(size), channel="c", ssl=server.tls)
         self.assertEqual(server.messages("c"), [])
 
+    def test_an_invalid_argument_sends_nothing(self) -> None:
+        server = Server(self)
+        client = self.connect(server)
+        self.assertRaises(TypeError, client.send, 1)
+        self.assertRaises(UnicodeEncodeError, client.send, "\ud800")
+        self.assertRaises(TypeError, client.send, "a", timeout="1")
+        client.send("valid", PATIENCE)
+        self.assertEqual(server.payloads("c"), ["valid"])
+
     def test_keys_and_permissions(self) -> None:
         server = Server(self, rules=f"reader {KEY} read c\nwriter {OTHER_KEY} write c")
         reader, writer = self.connect(server, key=KEY), self.connect(server, key=OTHER_KEY)
@@ -229,6 +240,35 @@ class Outages(WithServer):
         network.is_open.set()
         client.send("last", PATIENCE)
         self.assertEqual(server.payloads("c"), ["written", "last"])
+
+    def test_ctrl_c_and_a_cancellation_withdraw_an_unwritten_message(self) -> None:
+        server = Server(self)
+        network = Network(self, server)
+        disconnected = threading.Event()
+        client = self.connect(server, network, on_status=lambda it: disconnected.set() if it.state == "waiting" else 0)
+        network.is_open.clear()
+        network.cut()
+        self.assertTrue(disconnected.wait(PATIENCE))
+
+        def submit_and_interrupt(*arguments: Any, submit: Any = Driver.submit) -> Any:
+            message = submit(*arguments)
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+            return message
+
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        with mock.patch.object(Driver, "submit", submit_and_interrupt):
+            self.assertRaises(KeyboardInterrupt, client.send, "interrupted", PATIENCE)
+
+        async def cancel() -> None:
+            sending = asyncio.create_task(client._inner.send("cancelled", PATIENCE))
+            await asyncio.sleep(0)
+            sending.cancel()
+            await asyncio.wait([sending])
+
+        client._background.run(cancel)
+        network.is_open.set()
+        client.send("last", PATIENCE)
+        self.assertEqual(server.payloads("c"), ["last"])
 
     @mock.patch("mles._socket.PING_SECONDS", 0.4)
     def test_a_dead_connection_is_replaced(self) -> None:

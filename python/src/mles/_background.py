@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
 _T = TypeVar("_T")
+_Job = TypeVar("_Job")
 
 
 class NoThread(RuntimeError):
@@ -89,16 +90,51 @@ class Background:
 
     def run(self, function: Callable[[], Awaitable[_T]]) -> _T:
         """Waits for the result. Raises RuntimeError if it could never arrive."""
-        _check_interpreter()
-        if not self.is_own_process():
-            raise RuntimeError("the client belongs to the parent process: connect after the fork, or use mles.publish")
-        if threading.get_ident() == self._thread_id:
-            raise RuntimeError("this call has interrupted the client's own thread: make it from another thread")
+        self._check_caller()
         future = self._submit(function)
         try:
             return future.result()
         finally:
             future.cancel()  # After Ctrl-C.
+
+    def call(self, start: Callable[[Callable[[_T], None]], _Job], cancel: Callable[[_Job], None]) -> _T:
+        """Like `run`, but without the cost of a task and two futures.
+
+        `start` runs in the loop, and receives a function that must be called once with the result.
+        After Ctrl-C, `cancel` runs in the loop, and receives what `start` has returned.
+        """
+        self._check_caller()
+        jobs: list[_Job] = []
+        results: list[_T] = []
+        errors: list[Exception] = []
+        running = threading.Lock()
+        running.acquire()
+
+        def begin() -> None:
+            try:
+                jobs.append(start(finish))
+            except Exception as error:  # noqa: BLE001 - The caller receives it.
+                errors.append(error)
+                running.release()
+
+        def finish(result: _T) -> None:
+            results.append(result)
+            running.release()
+
+        def interrupt() -> None:
+            if jobs:
+                cancel(jobs[0])
+
+        try:
+            self._loop.call_soon_threadsafe(begin)
+            running.acquire()
+        except BaseException:
+            self._loop.call_soon_threadsafe(interrupt)
+            raise
+
+        if errors:
+            raise errors.pop()
+        return results[0]
 
     def clean_up(self, function: Callable[[], Awaitable[None]]) -> None:
         """Like `run`, but safe in `__del__`. A child process leaves its parent's connections alone."""
@@ -108,6 +144,13 @@ class Background:
             self._submit(function)
         else:
             self.run(function)
+
+    def _check_caller(self) -> None:
+        _check_interpreter()
+        if not self.is_own_process():
+            raise RuntimeError("the client belongs to the parent process: connect after the fork, or use mles.publish")
+        if threading.get_ident() == self._thread_id:
+            raise RuntimeError("this call has interrupted the client's own thread: make it from another thread")
 
     def _submit(self, function: Callable[[], Awaitable[_T]]) -> concurrent.futures.Future[_T]:
         async def wait() -> _T:

@@ -2,11 +2,13 @@
 
 from collections.abc import Callable, Iterable
 from datetime import datetime, timedelta
+from functools import partial
 from ssl import SSLContext
 from typing import Any, Generic, TypeVar
 
 from . import aio
 from ._background import background, run_once
+from ._driver import id_or_raise
 from ._message import Message
 from ._status import Status
 
@@ -98,7 +100,8 @@ class Client(_Reader[aio.Client]):
 
         Raises Unconfirmed if the message may have arrived. After Refused or ConnectionError, it has not.
         """
-        return self._background.run(lambda: self._inner.send(data, timeout))
+        driver = self._inner._driver
+        return id_or_raise(self._background.call(partial(driver.submit, data, timeout), driver.abandon))
 
 
 def connect(

@@ -28,7 +28,7 @@ from ._errors import NotStored, Refused, Unconfirmed, Violation
 from ._inbox import Inbox
 from ._message import Message
 from ._options import Options
-from ._outbox import Result
+from ._outbox import Outgoing, Result
 from ._protocol import Protocol, describe_close
 from ._socket import Socket, describe, open_socket, retry_after
 from ._status import Status
@@ -67,6 +67,12 @@ def _load_context(*_version: object) -> ssl.SSLContext:
 def _resolve(outcome: asyncio.Future[Result], result: Result) -> None:
     if not outcome.cancelled():
         outcome.set_result(result)
+
+
+def id_or_raise(result: Result) -> str | None:
+    if isinstance(result, Exception):
+        raise copy.copy(result)  # Several messages can share one error, but each caller needs its own traceback.
+    return result
 
 
 class Driver:
@@ -176,37 +182,62 @@ class Driver:
                 self._give_up_reports()
 
     async def send(self, data: str | bytes, timeout: float | None, began: float | None = None) -> str | None:
-        began = began or time.monotonic()
         self._check_loop()
-        self._raise_if_stopped()
         outcome: asyncio.Future[Result] = asyncio.get_running_loop().create_future()
         # A closure would be three objects for the garbage collector to visit during a burst.
-        message = self.protocol.send(data, MethodType(_resolve, outcome))
-        message.is_quiet = is_own_warning(data)
-        self._warn_of_rate()
-        self._has_frames.set()
-        self._notify()
+        message = self.submit(data, timeout, MethodType(_resolve, outcome), began)
         try:
-            if timeout is None:
-                await outcome
-            while not outcome.done():
-                await asyncio.wait([outcome], timeout=self.time_left(timeout, began))
-                # Another caller's upload does not extend the wait for a message that can still be withdrawn.
-                if not message.is_written or self.time_left(timeout, began) == 0:
-                    break
-        finally:
-            self.protocol.outbox.withdraw(message)
-        if outcome.done():
-            result = outcome.result()
-            if isinstance(result, Exception):
-                raise copy.copy(result)
-            return result
+            return id_or_raise(await outcome)
+        except asyncio.CancelledError:
+            self.abandon(message)
+            raise
+
+    def submit(
+        self, data: str | bytes, timeout: float | None, on_result: Callable[[Result], None], began: float | None = None
+    ) -> Outgoing:
+        """Starts to send a message. Unless this call raises an error, `on_result` is called exactly once."""
+        self._raise_if_stopped()
+        began = began or time.monotonic()
+        self.time_left(timeout, began)  # An invalid timeout must fail before the message is queued.
+
+        message = self.protocol.send(data, on_result)
+        message.is_quiet = is_own_warning(data)
+        if timeout is not None:
+            self._set_timeout(message, on_result, timeout, began)
+
+        self._has_frames.set()
+        self._warn_of_rate()
+        self._notify()
+        return message
+
+    def abandon(self, message: Outgoing) -> None:
+        """Ends the wait for a message with what is known by now. A message that was never written is not sent."""
+        self.protocol.outbox.withdraw(message)
         if message.is_accepted:
-            return message.sealed_id
-        if message.is_written:
-            raise Unconfirmed("the server has not confirmed the message in time; it may have arrived, or still arrive")
-        cause = "earlier messages are still being sent" if self.protocol.is_joined else self._problem
-        raise ConnectionError(f"the message was not sent to {self._host}: {cause}")
+            message.settle(None)
+        elif message.is_written:
+            text = "the server has not confirmed the message in time; it may have arrived, or still arrive"
+            message.settle(Unconfirmed(text))
+        else:
+            cause = "earlier messages are still being sent" if self.protocol.is_joined else self._problem
+            message.settle(ConnectionError(f"the message was not sent to {self._host}: {cause}"))
+
+    def _set_timeout(
+        self, message: Outgoing, on_result: Callable[[Result], None], timeout: float, began: float
+    ) -> None:
+        def expire() -> None:
+            # Another caller's upload does not extend the wait for a message that can still be withdrawn.
+            if message.is_written and self.time_left(timeout, began) != 0:
+                self._set_timeout(message, on_result, timeout, began)
+            else:
+                self.abandon(message)
+
+        def finish(result: Result) -> None:
+            timer.cancel()
+            on_result(result)
+
+        timer = asyncio.get_running_loop().call_later(self.time_left(timeout, began) or 0, expire)
+        message.on_result = finish
 
     def time_left(self, timeout: float | None, began: float) -> float | None:
         """A timeout restarts when an upload makes progress."""

@@ -22,11 +22,11 @@ Result = str | Exception | None
 @dataclass(eq=False, slots=True)
 class Outgoing:
     frame: str | bytes = field(repr=False)
-    on_result: Callable[[Result], None]
+    on_result: Callable[[Result], None] | None
+    """None after the call, because the outbox keeps a message for much longer than its caller waits."""
     is_written: bool = False
     """Whether the message has ever left the client. If not, it has certainly not arrived."""
     is_accepted: bool = False
-    is_settled: bool = False
     is_quiet: bool = False
     """Whether the user gets no warning if the message is not stored."""
     sealed_id: str | None = None
@@ -37,10 +37,14 @@ class Outgoing:
         frame = self.frame
         return len(frame) if isinstance(frame, bytes) or frame.isascii() else len(frame.encode())
 
+    @property
+    def is_settled(self) -> bool:
+        return self.on_result is None
+
     def settle(self, result: Result) -> None:
-        if not self.is_settled:
-            self.is_settled = True
-            self.on_result(result if isinstance(result, Exception) else self.sealed_id or result)
+        on_result, self.on_result = self.on_result, None
+        if on_result is not None:
+            on_result(result if isinstance(result, Exception) else self.sealed_id or result)
 
 
 class Outbox:

@@ -101,6 +101,7 @@ class Driver:
         # The writer and the supervisor have their own events, because `_changed` would wake them for each message.
         self._has_frames = asyncio.Event()
         self._began_skipping = asyncio.Event()
+        self._idle_socket: Socket | None = None  # Set while the writer waits for `_has_frames`.
         self._callbacks = Callbacks()
         self._is_leaving = False  # The client is closing, or the program is exiting.
         self._lost_connections = 0
@@ -200,12 +201,18 @@ class Driver:
         began = began or time.monotonic()
         self.time_left(timeout, began)  # An invalid timeout must fail before the message is queued.
 
+        is_alone = self.protocol.is_all_confirmed
         message = self.protocol.send(data, on_result)
         message.is_quiet = is_own_warning(data)
         if timeout is not None:
             self._set_timeout(message, on_result, timeout, began)
 
-        self._has_frames.set()
+        # As in Nagle's algorithm, a single message leaves at once, and the writer batches those that follow it.
+        if is_alone and len(data) < _BATCH_LENGTH and self._idle_socket and not self._has_frames.is_set():
+            self._write_at_once(self._idle_socket)
+        else:
+            self._has_frames.set()
+
         self._warn_of_rate()
         self._notify()
         return message
@@ -287,6 +294,11 @@ class Driver:
             self._set_status(Status("refused" if isinstance(error, Refused) else "closed", str(error)))
         self._notify()
 
+    def _stop_after_bug(self, error: Exception) -> None:
+        failure = ConnectionError(f"the client has stopped after an unexpected {type(error).__name__}")
+        failure.__cause__ = error
+        self._stop(failure)
+
     def _set_status(self, status: Status) -> None:
         if self.status.state not in ("closed", "refused"):
             self.status = status
@@ -360,9 +372,7 @@ class Driver:
         except Refused as refusal:
             self._stop(refusal)
         except Exception as error:  # noqa: BLE001 - Callers must not wait for a task that has died.
-            failure = ConnectionError(f"the client has stopped after an unexpected {type(error).__name__}")
-            failure.__cause__ = error
-            self._stop(failure)
+            self._stop_after_bug(error)
         self._give_up_reports()
 
     async def _back_off(self, delay: float) -> None:
@@ -494,19 +504,36 @@ class Driver:
     async def _write(self, socket: Socket) -> None:
         with contextlib.suppress(ConnectionClosed):
             while True:
-                # A message that is taken for a closing connection would count as "may have arrived".
-                frames = self._next_frames() if socket.state is State.OPEN else []
+                frames = self._next_frames(socket)
                 if len(frames) > 1:
                     socket.write_together(frames[:-1])
                 if frames:
                     await socket.upload(frames[-1], self._note_upload)
                 else:
-                    self._has_frames.clear()
-                    await self._has_frames.wait()
+                    await self._await_frames(socket)
         await asyncio.Event().wait()  # The reader ends the connection, after it has read what has arrived.
 
-    def _next_frames(self) -> list[str | bytes]:
+    def _write_at_once(self, socket: Socket) -> None:
+        """Saves the turn of the event loop that waking the writer would take."""
+        try:
+            if frames := self._next_frames(socket):
+                socket.write_together(frames)
+        except Exception as error:  # noqa: BLE001 - As in the writer, because the outbox has already changed.
+            self._stop_after_bug(error)
+
+    async def _await_frames(self, socket: Socket) -> None:
+        """Lends the socket to `submit` in the meantime."""
+        self._has_frames.clear()
+        self._idle_socket = socket
+        try:
+            await self._has_frames.wait()
+        finally:
+            self._idle_socket = None
+
+    def _next_frames(self, socket: Socket) -> list[str | bytes]:
         """Takes the messages for one write. Only the last one can be large."""
+        if socket.state is not State.OPEN:  # A message for a closing connection would count as "may have arrived".
+            return []
         frames: list[str | bytes] = []
         length = 0
         while length < _BATCH_LENGTH and (frame := self.protocol.next_frame()) is not None:

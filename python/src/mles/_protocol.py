@@ -136,6 +136,11 @@ class Protocol:
         return self._session is not None and (self._session.owes_placeholder or self.outbox.has_unwritten)
 
     @property
+    def is_all_confirmed(self) -> bool:
+        """Whether receipts show that no message is on its way. A server without entries sends no receipts."""
+        return self._session is not None and self._session.token is not None and not self.outbox.is_waiting
+
+    @property
     def place(self) -> Place | None:
         """The position or cursor after the last frame, without `sent`. None if this is no place to resume."""
         if self._has_gap or self._compares_payloads:  # A later client must find a gap that no message has reported.

@@ -490,6 +490,7 @@ class Driver:
         protocol = self.protocol
         with contextlib.suppress(ConnectionClosed):
             while True:
+                frame = await socket.receive(self._handle_if_room)
                 if self._is_full() and protocol.is_joined and not protocol.is_skipping:
                     await self._until_read(
                         lambda: not self._is_full() or protocol.outbox.is_waiting or self._is_leaving
@@ -497,9 +498,18 @@ class Driver:
                     if self._is_full():  # A receipt or a report is behind messages for which there is no room.
                         protocol.skip_messages()
                         self._began_skipping.set()
-                if (message := protocol.received(await socket.recv())) is not None:
-                    self.inbox.add(message, protocol.last_sent, protocol.place)
-                self._note_progress()
+                self._handle(frame)
+
+    def _handle_if_room(self, frame: str | bytes) -> bool:
+        if self._is_full():
+            return False
+        self._handle(frame)
+        return True
+
+    def _handle(self, frame: str | bytes) -> None:
+        if (message := self.protocol.received(frame)) is not None:
+            self.inbox.add(message, self.protocol.last_sent, self.protocol.place)
+        self._note_progress()
 
     async def _write(self, socket: Socket) -> None:
         with contextlib.suppress(ConnectionClosed):

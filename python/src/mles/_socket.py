@@ -14,6 +14,8 @@ from urllib.request import getproxies, proxy_bypass
 
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidProxy, InvalidProxyStatus, InvalidState, InvalidStatus, ProxyError
+from websockets.frames import Frame, Opcode
+from websockets.protocol import Event
 from websockets.typing import Subprotocol
 
 from ._pin import WrongPin, any_certificate, pin_of
@@ -22,6 +24,7 @@ PING_SECONDS = 20.0
 """After this much silence the client sends a ping, and after twice as much it gives the connection up."""
 _MAX_FRAME_BYTES = 2**30 + 2**13  # The most that a server can allow, with an envelope.
 _FRAGMENT_LENGTH = 2**16
+_FIRST_OPCODES = Opcode.TEXT, Opcode.BINARY  # Of the frames that begin a message.
 _OPEN_SECONDS = 10.0
 _CLOSE_SECONDS = 2.0
 # The debug log of websockets would show the header, with `auth` and the token.
@@ -32,10 +35,54 @@ _SILENT.setLevel(logging.CRITICAL)
 class Socket(ClientConnection):
     last_heard = 0.0
     fragments_sent = 0
+    _shortcut: Callable[[str | bytes], bool] | None = None
+    _shortcut_error: Exception | None = None
+    _queued = 0  # The messages that wait for `receive`. No later message may overtake them.
 
     def data_received(self, data: bytes) -> None:
         self.last_heard = time.monotonic()
         super().data_received(data)
+
+    async def receive(self, shortcut: Callable[[str | bytes], bool]) -> str | bytes:
+        """Returns the next message that `shortcut` has not handled, or raises the error of `shortcut`.
+
+        While this call waits, arriving messages are offered to `shortcut`, which returns whether it
+        has handled them. That saves waking the caller's task.
+        """
+        self._shortcut = shortcut
+        try:
+            message = await self.recv()
+        finally:
+            self._shortcut = None
+
+        self._queued -= 1
+        if self._shortcut_error is not None:
+            raise self._shortcut_error
+        return message
+
+    def process_event(self, event: Event) -> None:
+        """websockets calls this for each frame, and queues the frame for `recv`."""
+        if isinstance(event, Frame) and event.opcode in _FIRST_OPCODES:
+            if self._takes_shortcut(event):
+                return
+            self._queued += 1
+        super().process_event(event)
+
+    def _takes_shortcut(self, frame: Frame) -> bool:
+        """Leaves fragments and invalid texts to websockets. After an error, the queued frame wakes `receive`."""
+        if self._shortcut is None or self._queued or not frame.fin:
+            return False
+
+        try:
+            message = str(frame.data, "utf-8") if frame.opcode is Opcode.TEXT else bytes(frame.data)
+        except UnicodeDecodeError:
+            return False
+
+        try:
+            return self._shortcut(message)
+        except Exception as error:  # noqa: BLE001 - `receive` raises it.
+            self._shortcut_error = error
+            return False
 
     def write_together(self, frames: list[str | bytes]) -> None:
         """Puts small messages into one TLS record and one system call. The connection must be open."""

@@ -57,7 +57,12 @@ fn as_it_should_be(test: &mut ServerTest) -> Judged {
             seq,
             ts,
         };
-        exactly(&heard.text, name.to_string())?;
+        // A server whose counter is ahead of its clock adds the date (V8.2).
+        let without_date = match heard.text.rsplit_once(r#","date":"#) {
+            Some((fields, _)) if heard.head["date"].is_u64() => format!("{fields}}}"),
+            Some(_) | None => heard.text.clone(),
+        };
+        exactly(&without_date, name.to_string())?;
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! One run: which cases are tried when, and what is printed meanwhile.
 
+use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -13,7 +14,7 @@ use mles_conformance::report::{NOT_REACHED, Report, STOPPED, Status};
 use mles_conformance::{
     Case, Group, Isolation, Known, Run, Stop, Subject, Verdict, cases, run, run_step, untried,
 };
-use signal_hook::consts::{SIGINT, SIGTERM};
+use signal_hook::consts::{SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 use signal_hook::iterator::Signals;
 
 use crate::files::Files;
@@ -98,7 +99,9 @@ impl Job {
 
     /// On a signal, reports the results so far and exits. The other cases are unclear.
     fn report_on_signal(self: Arc<Self>, mut cases: Vec<Case>, files: Files) -> Result<(), String> {
-        let signals = Signals::new([SIGINT, SIGTERM]);
+        // `nohup` redirects the output, and its command must survive a hang-up.
+        let hang_up = io::stderr().is_terminal().then_some(SIGHUP);
+        let signals = Signals::new([SIGINT, SIGQUIT, SIGTERM].into_iter().chain(hang_up));
         let mut signals = signals.map_err(|error| format!("signals: {error}"))?;
         thread::spawn(move || {
             signals.forever().next();

@@ -32,10 +32,10 @@ fn main() -> ExitCode {
 }
 
 /// The exit status for a result. An error is printed.
-#[expect(clippy::print_stderr, reason = "it is an error")]
 fn status(result: Result<u8, String>) -> u8 {
     result.unwrap_or_else(|error| {
-        eprintln!("mles-conformance: {error}");
+        // The terminal may be gone.
+        let _ = writeln!(io::stderr(), "mles-conformance: {error}");
         2
     })
 }

@@ -15,6 +15,7 @@ use crate::base::text_file;
 
 /// The content of a key file, which may have errors.
 pub struct KeyText<'a> {
+    content: Vec<u8>,
     text: String,
     pub(super) shared: Option<&'a Key>,
     pub(super) lines: Survey,
@@ -61,6 +62,7 @@ impl<'a> KeyText<'a> {
             return Err(format!("the file {error}"));
         }
         Ok(Self {
+            content: content.to_vec(),
             shared,
             lines: Survey::new(&text),
             text,
@@ -70,7 +72,7 @@ impl<'a> KeyText<'a> {
     /// The errors because of which a server accepts no new access from this file.
     #[must_use]
     pub fn errors(&self) -> Vec<String> {
-        let list = KeyList::parse_for_server(self.text.as_bytes(), self.shared);
+        let list = KeyList::parse_for_server(&self.content, self.shared);
         list.err().unwrap_or_default()
     }
 

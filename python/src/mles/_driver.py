@@ -499,6 +499,7 @@ class Driver:
                         protocol.skip_messages()
                         self._began_skipping.set()
                 self._handle(frame)
+                del frame  # It may be large, and the next call can last as long as the connection.
 
     def _handle_if_room(self, frame: str | bytes) -> bool:
         if self._is_full():

@@ -40,7 +40,8 @@ pub(crate) struct Channel<'a> {
     findings: Option<&'a Findings>,
 }
 
-const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, has_file, stamp, date, role, target_server, target_seq";
+/// What every message needs. Each further column makes a catch-up slower.
+const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, stamp, date";
 
 /// The id of a channel that has no rows.
 const MISSING: i64 = -1;
@@ -104,8 +105,8 @@ impl<'a> Channel<'a> {
             ValueRef::Text(text) => parse_stored_sent(text),
             ValueRef::Null | Integer(_) | ValueRef::Real(_) | ValueRef::Blob(_) => None,
         };
-        let stamp = stamps::parse(row.get_ref(9)?, entry.ts).ok_or_else(damaged)?;
-        let other_date = stamps::parse_date(row.get_ref(10)?, entry.ts);
+        let stamp = stamps::parse(row.get_ref(8)?, entry.ts).ok_or_else(damaged)?;
+        let other_date = stamps::parse_date(row.get_ref(9)?, entry.ts);
         let mut message = Archived::from(Record {
             entry,
             sent,
@@ -114,14 +115,26 @@ impl<'a> Channel<'a> {
         });
         message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
-            message.reference = references::parse(row, 11);
-            let has_file: Option<bool> = row.get(8)?;
-            message.stub = Some(match has_file {
-                Some(false) => Stub::lost(size as u64),
-                Some(true) | None => Stub::new(size as u64, has_file.is_none()),
-            });
+            self.make_stub(&mut message, size as u64)?;
         }
         Ok(message)
+    }
+
+    /// Completes a message whose payload is stored apart.
+    fn make_stub(&self, message: &mut Archived, size: u64) -> Result<(), Trouble> {
+        let select = "SELECT has_file, role, target_server, target_seq FROM archived \
+                      WHERE channel = ? AND server = ? AND seq = ?";
+        let mut select = self.connection.prepare_cached(select)?;
+        let mut rows = select.query(key(self.id, message.record.id()))?;
+        let row = rows.next()?.ok_or_else(|| Trouble::altered("archived"))?;
+
+        let has_file: Option<bool> = row.get(0)?;
+        message.reference = references::parse(row, 1);
+        message.stub = Some(match has_file {
+            Some(false) => Stub::lost(size),
+            Some(true) | None => Stub::new(size, has_file.is_none()),
+        });
+        Ok(())
     }
 
     fn is_repeat(&self, id: EntryId) -> Result<bool, Trouble> {
@@ -166,7 +179,8 @@ impl<'a> Channel<'a> {
         visit: Visitor<'_>,
     ) -> Result<(), Trouble> {
         let mut select = self.connection.prepare_cached(&format!(
-            "SELECT {COLUMNS} FROM archived WHERE channel = ? AND target_server = ? AND role NOT NULL \
+            "SELECT {COLUMNS}, role, target_server, target_seq FROM archived \
+             WHERE channel = ? AND target_server = ? AND role NOT NULL \
              AND target_seq >= ? AND (target_seq, role) < (?, ?) ORDER BY target_seq DESC, role DESC, ts DESC"
         ))?;
         let [server, low, high] = [range.server, range.low, range.high].map(u64::cast_signed);
@@ -176,7 +190,7 @@ impl<'a> Channel<'a> {
             while let Some(row) = rows.next()? {
                 // The checksum covers the payload, but not the columns of the index.
                 let message = self.message(row, Bytes::copy_from_slice)?;
-                if message.reference == references::parse(row, 11) && visit(message).is_break() {
+                if message.reference == references::parse(row, 10) && visit(message).is_break() {
                     end = (row.get("target_seq")?, row.get("role")?);
                     continue 'groups;
                 }

@@ -24,7 +24,7 @@ python_lints() {
     $venv/bin/mypy --strict spec/examples/first.py spec/vectors/folding.py
     $venv/bin/mypy --strict tests/manual tests/conformance/repeat.py
     $venv/bin/mypy --strict tests/memory
-    $venv/bin/mypy --strict tests/bench/backup.py
+    $venv/bin/mypy --strict tests/bench/{backup,growth,worst_cases}.py
     $venv/bin/mypy --strict mles-sansio/doc/clauses.py
     $venv/bin/mypy --strict --follow-imports=silent spec/examples/{interoperable,peering}.py spec/vectors/models/entries.py
     $venv/bin/mypy --strict spec/examples/{first_client,client,client_entries,siphash,test_client}.py

@@ -47,8 +47,11 @@ class Server:
     port: int
     connection: http.client.HTTPSConnection
 
-    def request(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
-        self.connection.request(method, path, body)
+    def cpu_seconds(self) -> float:
+        return time.clock_gettime(~self.pid << 3 | 2)  # Linux's clock for all threads of a process.
+
+    def request(self, method: str, path: str, body: bytes | None = None, request_id: str = "") -> tuple[int, bytes]:
+        self.connection.request(method, path, body, {"Idempotency-Key": request_id} if request_id else {})
         response = self.connection.getresponse()
         return response.status, response.read()
 
@@ -61,8 +64,8 @@ class Server:
 
 
 @contextmanager
-def running(program: str, file: Path) -> Iterator[Server]:
-    command = [program, "--port", "0", "--history-file", str(file), "--keep", "forever", "--keep-bytes", "100GiB"]
+def running(program: str, file: Path, keep: str = "forever", size: str = "100GiB") -> Iterator[Server]:
+    command = [program, "--port", "0", "--history-file", str(file), "--keep", keep, "--keep-bytes", size]
     variables = {**os.environ, "XDG_DATA_HOME": str(file.parent), "RUST_LOG": "error"}
     with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, text=True) as process:
         try:

@@ -58,6 +58,13 @@ readme_tests() {
     bash -c "$command"
 }
 
+# The README's command runs only a sample of the seeds of these tests.
+further_seeds() {
+    TEST_PART=1/1 tests --test seeds --test scenes --test servers -- the_first_seeds_pass seeds_with_rare_interleavings \
+        a_recording_names_every_frame shared_smol::every_reader_has_the_latest_version
+    TEST_PART=2/95 tests --test core -- large_networks_become_stable
+}
+
 # Tests that need more than Rust: Python, a certificate authority, a database, root.
 tests_with_tools() {
     tests --test servers -- --ignored --skip shared_std:: --skip browser:: \

@@ -301,7 +301,7 @@ fn large_networks_become_stable() {
         networks.push(("some peers each", shuffled(mesh(24), seed, 2..5), seed));
         networks.push(("a mixed mesh", mixed, seed));
     }
-    search::some_of(2, networks, |(what, lists, seed)| {
+    search::some_of(1, networks, |(what, lists, seed)| {
         let what = format!("{what} of {}, seed {seed}", lists.len());
         Slow::new(lists, seed).live(&what);
     });

@@ -13,9 +13,16 @@ fn simulate(arguments: &[&str]) -> String {
     report
 }
 
+/// Without this variable, the long lists of seeds are only sampled.
+fn runs_all_seeds() -> bool {
+    std::env::var_os("TEST_PART").is_some()
+}
+
+/// A run of 200 seeds also checks that they reach every fault and rare state.
 #[test]
-fn the_first_seeds_pass_and_reach_every_fault_and_rare_state() {
-    simulate(&["--seeds", "0..200"]);
+fn the_first_seeds_pass() {
+    let seeds = if runs_all_seeds() { "0..200" } else { "0..20" };
+    simulate(&["--seeds", seeds]);
 }
 
 fn simulate_one(seed: u64) {
@@ -117,7 +124,7 @@ fn a_second_error_of_a_clock_ends_the_first() {
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {
-    for seed in [
+    let seeds = [
         207, 262, 283, 386, 483, 535, 591, 604, 677, 814, 935, 1055, 1081, 1436, 1482, 1731, 1739,
         1848, 2286, 2315, 2329, 2499, 2905, 2946, 3294, 3371, 5108, 5317, 5606, 5688, 6190, 7350,
         8332, 9469, 9522, 11184, 11729, 11836, 11859, 12368, 18545, 18940, 20769, 21341, 25935,
@@ -147,35 +154,38 @@ fn seeds_with_rare_interleavings_pass() {
         6_037_694, 6_040_419, 6_049_824, 7_001_273, 7_001_765, 7_002_553, 7_012_501, 7_012_809,
         7_023_374, 7_100_187, 7_101_287, 1_000_241, 1_000_395, 1_001_901, 2_000_031, 2_001_736,
         3_000_170,
-    ] {
-        simulate_one(seed);
-    }
+    ];
     // The tier `simulator` derives its seeds from the time.
-    simulate_one(1_798_688_922_386);
-    simulate_one(1_798_689_410_029);
-    simulate_one(1_798_689_707_989);
-    simulate_one(1_798_850_795_638);
-    simulate_one(1_798_850_795_922);
-    simulate_one(1_798_850_797_509);
-    simulate_one(1_798_886_147_429);
-    simulate_one(1_798_892_279_129);
-    simulate_one(1_798_902_630_074);
-    simulate_one(1_798_904_728_517);
-    simulate_one(1_799_041_068_677);
-    simulate_one(1_799_043_703_257);
-    simulate_one(1_799_053_187_585);
-    simulate_one(1_799_053_188_059);
-    simulate_one(1_799_056_510_686);
-    simulate_one(1_799_058_026_299);
-    simulate_one(1_799_075_624_387);
-    simulate_one(1_799_078_254_437);
-    simulate_one(1_799_079_833_721);
-    simulate_one(1_799_080_586_399);
-    simulate_one(1_799_088_836_853);
-    simulate_one(1_799_090_408_397);
-    simulate_one(1_799_091_446_358);
-    simulate_one(1_799_091_647_569);
-    simulate_one(1_799_091_653_509);
+    let later = [
+        1_798_688_922_386,
+        1_798_689_410_029,
+        1_798_689_707_989,
+        1_798_850_795_638,
+        1_798_850_795_922,
+        1_798_850_797_509,
+        1_798_886_147_429,
+        1_798_892_279_129,
+        1_798_902_630_074,
+        1_798_904_728_517,
+        1_799_041_068_677,
+        1_799_043_703_257,
+        1_799_053_187_585,
+        1_799_053_188_059,
+        1_799_056_510_686,
+        1_799_058_026_299,
+        1_799_075_624_387,
+        1_799_078_254_437,
+        1_799_079_833_721,
+        1_799_080_586_399,
+        1_799_088_836_853,
+        1_799_090_408_397,
+        1_799_091_446_358,
+        1_799_091_647_569,
+        1_799_091_653_509,
+    ];
+
+    let step = if runs_all_seeds() { 1 } else { 20 };
+    (seeds.into_iter().chain(later).step_by(step)).for_each(simulate_one);
 }
 
 #[test]

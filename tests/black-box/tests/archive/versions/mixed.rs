@@ -7,6 +7,7 @@ use crate::archive::replicas::wait_for_comparison;
 
 black_box::shared!(every_reader_has_the_latest_version_and_nothing_deleted_or_hidden);
 
+/// Without the variable `TEST_PART`, only the first seed runs.
 const SEEDS: u64 = 4;
 const STEPS: usize = 70;
 
@@ -105,7 +106,8 @@ impl Model {
 
 /// V11.2, V11.3, V11.4
 fn every_reader_has_the_latest_version_and_nothing_deleted_or_hidden(binary: &Binary) {
-    for seed in 1..=SEEDS {
+    let seeds = std::env::var_os("TEST_PART").map_or(1, |_| SEEDS);
+    for seed in 1..=seeds {
         let mut model = Model {
             random: Random(seed),
             messages: Vec::new(),

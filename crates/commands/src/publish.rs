@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser};
 use mles_common::io::file::NamedFile;
 use mles_sansio::alert::{Fields, Priority};
+use mles_server::base::alert_text::{TEXT_MAX, fit_title};
 use mles_server::base::variables::Env;
 use mles_server::config::Exit;
 use mles_server::config::check::Check;
@@ -133,7 +134,7 @@ pub(super) fn run(args: Arguments, env: Env<'_>) -> Result<ExitCode, Failure> {
 pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<CommandConfig, Exit> {
     let mut check = Check::default();
     let given: Pub = arguments::parse(with_negative_reading(args))?;
-    let fields = given
+    let (fields, long_title) = given
         .fields()
         .map_err(|mistake| Exit::mistakes(&[mistake]))?;
     let message = given.text.or(given.message);
@@ -152,6 +153,7 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<CommandConfig, Exit>
     let config = CommandConfig {
         filename: given.filename,
         fields,
+        long_title,
         caption: given.caption,
         ..given.config
     };
@@ -159,11 +161,11 @@ pub(super) fn load(args: Arguments, env: Env<'_>) -> Result<CommandConfig, Exit>
 }
 
 impl Pub {
-    /// The title and the markers for each message.
-    fn fields(&self) -> Result<Fields, String> {
+    /// The title and the markers for each message, and the whole title if it had to be cut.
+    fn fields(&self) -> Result<(Fields, Option<String>), String> {
         let mut fields = Fields::default();
         let mut title = self.title.clone().unwrap_or_default();
-        mles_server::base::alert_text::fit_title(&mut title);
+        let long_title = self.title.clone().filter(|_| fit_title(&mut title));
         fields.set_title(&title);
         fields.set_priority(self.priority.unwrap_or_default());
         let tags = fields.set_tags(self.tags.as_deref().unwrap_or_default());
@@ -173,13 +175,13 @@ impl Pub {
         if self.caption.is_some() && self.file.is_none() && self.filename.is_none() {
             return Err("--caption needs a file: add --file or --filename".to_owned());
         }
-        if self.caption.as_ref().map_or(0, String::len) > mles_server::base::alert_text::TEXT_MAX {
+        if self.caption.as_ref().map_or(0, String::len) > TEXT_MAX {
             return Err(
                 "--caption has more than 4,096 bytes: send the text as a message of its own"
                     .to_owned(),
             );
         }
-        Ok(fields)
+        Ok((fields, long_title))
     }
 }
 

@@ -9,6 +9,7 @@ use mles_client::Options;
 use mles_common::chat;
 use mles_sansio::alert::Fields;
 use mles_sansio::{Frame, Name};
+use mles_server::base::alert_text::TEXT_MAX;
 use mles_server::base::terminal::say;
 
 use crate::client::input::unreadable;
@@ -54,15 +55,21 @@ pub(crate) fn compose(
     sender: &Name,
     payload: Vec<u8>,
 ) -> Result<Frame, String> {
-    let form = MessageFormat::new(sender, task, &config.fields);
+    let form = MessageFormat::new(sender, task, config);
     let (filename, caption) = (config.filename.as_deref(), config.caption.as_deref());
     let sender = Some(&**sender).filter(|name| chat::is_usable(name));
     let has_caption = caption.is_some() || !form.fields.is_empty();
-    let full_caption =
-        has_caption.then(|| form.fields.compose_caption(caption.unwrap_or_default()));
-    let file = |name: &str, content| match &full_caption {
-        Some(caption) => chat::compose_captioned_file(sender, name, caption, content),
-        None => chat::compose_file(sender, name, content),
+    let caption_text = form.after_long_title(caption.unwrap_or_default());
+    let file = |name: &str, content| {
+        let file = match has_caption {
+            true if caption_text.len() > TEXT_MAX => return Err(LONG_CAPTION.to_owned()),
+            true => {
+                let caption = form.fields.compose_caption(&caption_text);
+                chat::compose_captioned_file(sender, name, &caption, content)
+            }
+            false => chat::compose_file(sender, name, content),
+        };
+        file.map_err(|error| error.to_string())
     };
     // An image, or a file with its name (spec/chat.md).
     let attachment = |path: &Path, content: Vec<u8>| match chat::image(&content) {
@@ -86,6 +93,9 @@ pub(crate) fn compose(
     Ok(message)
 }
 
+const LONG_CAPTION: &str =
+    "the title and the caption have more than 4,096 bytes: send the text as a message of its own";
+
 /// The format of messages.
 #[derive(Debug, Default)]
 pub(crate) struct MessageFormat {
@@ -93,15 +103,26 @@ pub(crate) struct MessageFormat {
     /// The name in front of each text.
     name: Option<Name>,
     fields: Fields,
+    long_title: Option<String>,
 }
 
 impl MessageFormat {
     /// From the command line.
-    pub(crate) fn new(sender: &Name, task: &Publication, fields: &Fields) -> Self {
+    pub(crate) fn new(sender: &Name, task: &Publication, config: &CommandConfig) -> Self {
         Self {
             is_binary: task.binary,
             name: task.names.then(|| sender.clone()),
-            fields: fields.clone(),
+            fields: config.fields.clone(),
+            long_title: config.long_title.clone(),
+        }
+    }
+
+    /// If the title was cut, the text starts with the whole title, as it does over HTTP (Q3.11).
+    fn after_long_title(&self, text: &str) -> String {
+        match &self.long_title {
+            Some(title) if text.is_empty() => title.clone(),
+            Some(title) => format!("{title}\n{text}"),
+            None => text.to_owned(),
         }
     }
 
@@ -122,7 +143,7 @@ impl MessageFormat {
             text.remove(0);
         }
         if !self.fields.is_empty() {
-            text = self.fields.compose(&text);
+            text = self.fields.compose(&self.after_long_title(&text));
         }
         match &self.name {
             Some(name) => chat::compose(name, &text),

@@ -80,6 +80,10 @@ pub(crate) struct CommandConfig {
     #[arg(skip)]
     pub(crate) fields: Fields,
 
+    /// A title that `fields` contains only in part.
+    #[arg(skip)]
+    pub(crate) long_title: Option<String>,
+
     /// The value of `mles pub --caption`.
     #[arg(skip)]
     pub(crate) caption: Option<String>,

@@ -29,7 +29,7 @@ pub(crate) fn run(
     task: &Publication,
 ) -> Result<ExitCode, String> {
     let name = options.config.uid.clone();
-    let form = MessageFormat::new(&name, task, &config.fields);
+    let form = MessageFormat::new(&name, task, config);
     // The name of the key is known only with the first connection (A12.1).
     let contains_name =
         task.names || config.filename.is_some() || matches!(task.source, PublishInput::File(_));
@@ -77,7 +77,7 @@ pub(crate) fn run(
                 let mut source = lock(&source);
                 if event == Event::Connected && std::mem::take(&mut awaits_name) {
                     let name = client.name();
-                    source.form = MessageFormat::new(&name, task, &config.fields);
+                    source.form = MessageFormat::new(&name, task, config);
                     start_sending(compose_as(&name, kept_content.take())?)?;
                 }
                 source.left_out(&client.take_left_out());

@@ -67,12 +67,22 @@ fn the_command_sends_a_file_with_a_caption(binary: &Binary) {
     run_pub(binary, &server, &options);
     let expected = &b"%PDF\xff\0scan.pdf\0NAS\0**Scan**\npage1\0note"[..];
     alice.recv_until(Message::binary(expected));
-    let (title, caption) = ("t".repeat(199), "c".repeat(4096));
-    let options =
-        format!("--uid N --filename f -m x --title \x1b[32m{title}tt --caption {caption}");
+
+    // A title above 200 characters is cut, and the text repeats all of it.
+    let title = "t".repeat(199);
+    let options = format!("--uid N --filename f -m x --title {title}tt --caption page2");
     run_pub(binary, &server, &options);
     alice.recv_until(Message::binary(format!(
-        "x\0f\0N\0**{title}…**\n{caption}\0note"
+        "x\0f\0N\0**{title}…**\n{title}tt\npage2\0note"
+    )));
+    run_pub(binary, &server, &format!("--title {title}tt -m text"));
+    alice.recv_until(Message::text(format!("**{title}…**\n{title}tt\ntext")));
+
+    let caption = "c".repeat(4096);
+    let options = format!("--uid N --filename f -m x --title \x1b[32m{title} --caption {caption}");
+    run_pub(binary, &server, &options);
+    alice.recv_until(Message::binary(format!(
+        "x\0f\0N\0**{title}**\n{caption}\0note"
     )));
 }
 

@@ -69,6 +69,7 @@ fn everything_at_once() {
         retry: true,
         filename: None,
         fields: mles_sansio::alert::Fields::default(),
+        long_title: None,
         caption: None,
         feed: None,
         last: None,

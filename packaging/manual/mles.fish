@@ -289,7 +289,7 @@ complete -c mles -n "__fish_mles_using_subcommand sub" -l ca -d 'PEM file with t
 complete -c mles -n "__fish_mles_using_subcommand sub" -l fingerprint -d 'Pin that the server prints, or SHA-256 fingerprint of its certificate' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s u -l name -d 'Your name. By default, the key\'s name or USER@HOST, plus -2, -3 … if it is in use' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l feed -d 'Read several channels over one connection, in place of --channel.' -r
-complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if it never reached the server, or if --history or --count is still incomplete.' -r
+complete -c mles -n "__fish_mles_using_subcommand sub" -l timeout -d 'Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command fails if the server never admitted it, or if --history or --count is still incomplete.' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -s n -l count -d 'Exit after this many messages' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l last -d 'Start with the newest N messages. --last 1 --history prints the latest value and exits' -r
 complete -c mles -n "__fish_mles_using_subcommand sub" -l since -d 'Start with the messages since this time. Give an age (30m, 1h30m, 7d, 2w), a date (2026-12-24), or a time (2026-12-24T18:00). Times are local unless they have Z or an offset.' -r

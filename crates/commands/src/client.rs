@@ -180,6 +180,8 @@ struct ConnectionStatus {
     lost: Option<Cause>,
     /// Whether the client was ever connected.
     met: bool,
+    /// Whether the server has ever admitted the client. A connection alone does not show that.
+    was_admitted: bool,
 }
 
 impl ConnectionStatus {
@@ -191,6 +193,7 @@ impl ConnectionStatus {
     }
 
     fn tell(&mut self, event: &Event) {
+        self.was_admitted |= matches!(event, Event::CaughtUp { .. });
         if let Some(line) = self.line(event) {
             say(&line);
         }

@@ -52,7 +52,7 @@ pub(super) struct Sub {
     history: bool,
 
     /// Exit after this time. Give seconds, or use ms, s, m or h, from 10ms to 24h. The command
-    /// fails if it never reached the server, or if --history or --count is still incomplete.
+    /// fails if the server never admitted it, or if --history or --count is still incomplete.
     #[arg(long, value_name = "DURATION", verbatim_doc_comment)]
     timeout: Option<OsString>,
 

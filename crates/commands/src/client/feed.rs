@@ -107,6 +107,7 @@ impl<W: Write> Printer<W> {
             Some(Ok(update)) => update,
         };
         after_write(self.write(&update))?;
+        self.state.was_admitted |= matches!(update, Update::Message { .. });
         let mut is_complete = false;
         if let Update::Status(event) = &update {
             self.state.tell(event);

@@ -292,6 +292,7 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn received(&mut self, message: &Message) -> Step {
+        self.state.was_admitted = true;
         self.check_envelope(message.envelope.as_ref())?;
         if self.is_wanted(message.age) {
             after_write(self.write(message))?;
@@ -363,6 +364,9 @@ pub(crate) fn timed_out(
 ) -> Result<ExitCode, String> {
     match wanted.count {
         _ if !state.met => Err("no connection within --timeout".to_owned()),
+        _ if !state.was_admitted => {
+            Err("the server did not admit the client within --timeout".to_owned())
+        }
         _ if wanted.history => Err("the history did not end within --timeout".to_owned()),
         Some(left) => Err(format!(
             "{left} of the --count messages did not come within --timeout"

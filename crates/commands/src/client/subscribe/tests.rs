@@ -73,7 +73,8 @@ fn ends_after_the_history() {
 #[test]
 fn a_timeout_is_a_failure_if_something_is_missing() {
     for (count, history, messages, failure) in [
-        (None, false, 0, None),
+        (None, false, 0, Some("the server did not admit")),
+        (None, false, 1, None),
         (Some(2), false, 1, Some("1 of the --count")),
         (None, true, 1, Some("the history")),
     ] {
@@ -95,6 +96,20 @@ fn a_timeout_is_a_failure_if_something_is_missing() {
             Some(start) => assert!(sub.timed_out().unwrap_err().starts_with(start)),
         }
     }
+}
+
+#[test]
+fn a_timeout_on_an_empty_channel_is_no_failure() {
+    let mut sub = Subscribe::new(
+        "wss://h",
+        io::sink(),
+        false,
+        wanted(None, Format::Lines, false),
+    );
+    for event in [Event::Connected, Event::CaughtUp { resent: 0 }] {
+        assert_eq!(sub.update(Update::Status(event)), Continue(()));
+    }
+    assert_eq!(sub.timed_out(), Ok(ExitCode::SUCCESS));
 }
 
 /// J3.6: of two announcements, the history has the later one.

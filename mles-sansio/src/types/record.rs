@@ -1,6 +1,7 @@
 //! An accepted message, and what identifies it (spec: M1.4, E1.5, E3.3).
 
 use core::fmt;
+use core::hash::{Hash, Hasher};
 use core::num::NonZeroU64;
 use core::ops::Deref;
 
@@ -46,7 +47,7 @@ pub(crate) type Position = (u64, NodeId, u64);
 pub(crate) const ENTRY_COST: u64 = 64;
 
 /// An [`Entry`] with all that a node knows of it. The other fields belong to extensions.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The message.
     pub entry: Entry,
@@ -58,6 +59,13 @@ pub struct Record {
     /// When the message was accepted, in microseconds since 1970, if that is not its `ts`. They
     /// differ only after some clock was ahead (V8.2).
     pub other_date: Option<NonZeroU64>,
+}
+
+impl Hash for Record {
+    /// Omits the stamp, because the digest of a node leaves out the order of arrival.
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.entry, self.sent, self.other_date).hash(state);
+    }
 }
 
 impl Record {

@@ -20,7 +20,7 @@ from pathlib import Path
 from archive import running
 from growth import Times, command, timed
 
-ROUNDS, CHANNELS, PUBLISHES, TEXTS, KEYS = 5, 20_000, 200, 20_000, 49_000
+ROUNDS, CHANNELS, PUBLISHES, TEXTS, KEYS = 3, 20_000, 200, 20_000, 49_000
 LIMIT = 1 << 30
 ENGLISH = "Good morning, the train to the coast leaves at seven, so please bring your tickets and some tea along."
 RUSSIAN = "Доброе утро, поезд уходит в семь, возьмите билеты и чай."

@@ -45,7 +45,9 @@ def timed(times: Times, job: str, server: Server | None = None) -> Iterator[None
 
 def command(program: str, folder: Path, *arguments: str, lines: str = "") -> list[str]:
     variables = {**os.environ, "XDG_DATA_HOME": str(folder), "MLES_KEEP": "forever"}
-    done = subprocess.run([program, *arguments], input=lines, env=variables, capture_output=True, text=True)
+    done = subprocess.run(
+        [program, *arguments], input=lines, env=variables, capture_output=True, text=True, check=False
+    )
     if done.returncode:
         sys.exit(done.stderr)
     return done.stdout.splitlines()

@@ -41,7 +41,7 @@ pub(crate) struct Channel<'a> {
 }
 
 /// What every message needs. Each further column makes a catch-up slower.
-const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, stamp, date";
+const COLUMNS: &str = "ts, server, seq, uid, sent, size, payload, checksum, stamp, date, id";
 
 /// The id of a channel that has no rows.
 const MISSING: i64 = -1;
@@ -115,17 +115,17 @@ impl<'a> Channel<'a> {
         });
         message.is_repeat = sent.is_some() && self.is_repeat(message.record.id())?;
         if let Integer(size) = size {
-            self.make_stub(&mut message, size as u64)?;
+            self.make_stub(&mut message, row.get(10)?, size as u64)?;
         }
         Ok(message)
     }
 
-    /// Completes a message whose payload is stored apart.
-    fn make_stub(&self, message: &mut Archived, size: u64) -> Result<(), Trouble> {
-        let select = "SELECT has_file, role, target_server, target_seq FROM archived \
-                      WHERE channel = ? AND server = ? AND seq = ?";
+    /// Completes a message whose payload is stored apart. It uses no index, because an export must
+    /// get past a damaged one.
+    fn make_stub(&self, message: &mut Archived, rowid: i64, size: u64) -> Result<(), Trouble> {
+        let select = "SELECT has_file, role, target_server, target_seq FROM archived WHERE id = ?";
         let mut select = self.connection.prepare_cached(select)?;
-        let mut rows = select.query(key(self.id, message.record.id()))?;
+        let mut rows = select.query([rowid])?;
         let row = rows.next()?.ok_or_else(|| Trouble::altered("archived"))?;
 
         let has_file: Option<bool> = row.get(0)?;
@@ -190,7 +190,7 @@ impl<'a> Channel<'a> {
             while let Some(row) = rows.next()? {
                 // The checksum covers the payload, but not the columns of the index.
                 let message = self.message(row, Bytes::copy_from_slice)?;
-                if message.reference == references::parse(row, 10) && visit(message).is_break() {
+                if message.reference == references::parse(row, 11) && visit(message).is_break() {
                     end = (row.get("target_seq")?, row.get("role")?);
                     continue 'groups;
                 }

@@ -213,6 +213,7 @@ impl<W: Write> Subscribe<W> {
     /// Handles an update, and records the position after it if its output is completely written. The history is not
     /// held back, because a server with entries names the senders.
     fn update_at(&mut self, update: Update, position: Position) -> Step {
+        self.note_admission(&update);
         if let (Some(history), Update::Joined(join)) = (&mut self.history, &update) {
             history.names.add(&join.name);
         }
@@ -236,6 +237,11 @@ impl<W: Write> Subscribe<W> {
         self.end_if_complete()
     }
 
+    /// A replay can last longer than `--timeout`.
+    fn note_admission(&mut self, update: &Update) {
+        self.state.was_admitted |= matches!(update, Update::Message(_) | Update::Joined(_));
+    }
+
     /// Whether an update is only an effect of the second join: the own announcement, or the same gap again.
     fn is_echo(&self, update: &Update) -> bool {
         let Rejoin::Started(name) = &self.rejoin else {
@@ -246,6 +252,7 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn update(&mut self, update: Update) -> Step {
+        self.note_admission(&update);
         let updates = match &mut self.history {
             Some(history) => history.pass(update),
             None => vec![update],
@@ -292,7 +299,6 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn received(&mut self, message: &Message) -> Step {
-        self.state.was_admitted = true;
         self.check_envelope(message.envelope.as_ref())?;
         if self.is_wanted(message.age) {
             after_write(self.write(message))?;

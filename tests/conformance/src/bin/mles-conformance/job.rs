@@ -99,14 +99,16 @@ impl Job {
 
     /// On a signal, reports the results so far and exits. The other cases are unclear.
     fn report_on_signal(self: Arc<Self>, mut cases: Vec<Case>, files: Files) -> Result<(), String> {
-        // `nohup` redirects the output, and its command must survive a hang-up.
-        let hang_up = io::stderr().is_terminal().then_some(SIGHUP);
+        // `nohup` redirects both, and its command must survive a hang-up.
+        let has_terminal = io::stdin().is_terminal() || io::stderr().is_terminal();
+        let hang_up = has_terminal.then_some(SIGHUP);
         let signals = Signals::new([SIGINT, SIGQUIT, SIGTERM].into_iter().chain(hang_up));
         let mut signals = signals.map_err(|error| format!("signals: {error}"))?;
         thread::spawn(move || {
             signals.forever().next();
             thread::spawn(move || {
-                signals.forever().next();
+                // A closing terminal can send two hang-ups.
+                signals.forever().find(|signal| *signal != SIGHUP);
                 Group::kill_all_and_exit(UNCLEAR)
             });
             // The lock stays taken, so the run cannot end meanwhile.

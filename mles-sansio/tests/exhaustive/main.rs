@@ -94,7 +94,7 @@ searches! {
 
 searches! {
     #[ignore = "together, they take minutes"]
-    long, 10_000_000;
+    long, 30_000_000;
     three_nodes: Bounds::of(Three).early_timers(2),
     three_nodes_cut: Bounds::of(Three).cut().early_timers(1),
     three_nodes_slow_writes: Bounds::of(Three).slow_writes().early_timers(1),

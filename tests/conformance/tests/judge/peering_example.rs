@@ -73,9 +73,9 @@ fn the_example_is_right_in_the_first_step_of_peering() {
     let said = tester.run("--peer-key-file peer-key --goal interoperable --first=links");
     said.exits(0)
         .has("20. ✓ Accept a link")
-        // Cases that step 20 has left out would be listed between these lines.
-        .has(" cases\n21. ")
-        .has("24. – Handle several peers");
+        // The example only accepts links, so no case of step 24 can run.
+        .lacks("Handle several peers")
+        .has("as one that only accepts links");
     // The example has its own sessions and history.
     let clients = "--only A2 --only J1 --only J2 --only J3 --only M1 --only M3";
     tester

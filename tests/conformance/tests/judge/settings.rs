@@ -80,7 +80,7 @@ fn a_website_or_another_api_fails_no_case() {
 }
 
 /// The tester names the send rate of this configuration, keeps to it, and passes both servers
-/// in all cases without the rate. The setting `memory` lowers the size of the history.
+/// in all cases without the rate. The setting `memory` changes the sizes of history and outbox.
 fn passes_without_its_rate(config: &str, options: &str) {
     let _turn = turn();
     for binary in [SMOL, STD] {
@@ -104,7 +104,7 @@ fn passes_without_its_rate(config: &str, options: &str) {
         let (_server, tester) = start(ADVICE);
         is_right(
             &tester,
-            "--key-file key --peer-key-file peer-key --set history-bytes=32MiB",
+            "--key-file key --peer-key-file peer-key --set history-bytes=32MiB --set outbox=5MiB",
             "",
             "✓ complete",
         );

@@ -135,25 +135,26 @@ class Switches:
         never, always = self.on("is never met"), self.on("is always met")
         return f"({always} || (!{never} && ({code})))"
 
-    def line(self, body: str, before: str) -> str | None:
-        """The line with its switches; none if it has no form that can be broken. What stands before it tells whether it
-        may be left out."""
-        is_statement = body.endswith(";") and not body.startswith(("let ", ".")) and not before.endswith("else {")
-        if found := re.fullmatch(r"((?:\} else )?(?:if|while)) (.*) \{", body):
-            return f"{found[1]} {self.condition(found[2])} {{"
+    def line(self, body: str, following: str) -> str | None:
+        """The line with its switches; none if it has no form that can be broken."""
+        ends_let_else = following == "};" and body.startswith(("return", "continue", "break"))
+        is_statement = body.endswith(";") and not body.startswith(("let ", ".")) and not ends_let_else
+        found = re.fullmatch(r"((?:\} else |let \w+ = )?(?:if|while)) (.*?)( \{| \{ .* \};|)", body)
+        if found and is_balanced(found[2]) and not following.startswith("."):
+            return f"{found[1]} {self.condition(found[2])}{found[3]}"
         if (found := re.fullmatch(r"(&&|\|\|) (.*?)( \{)?", body)) and is_balanced(found[2]):
             return f"{found[1]} {self.condition(found[2])}{found[3] or ''}"
         if found := re.fullmatch(r"(.+?) if (.*?) => (.*)", body):
             return f"{found[1]} if {self.condition(found[2])} => {found[3]}"
         # What is assigned, given back, or said by a closure.
-        found = re.fullmatch(r"((?:.*? => )?(?:[^=]*? [|&]?= )?(?:\|[^|]*\| )?)(.*?)([,;]?)", body)
+        found = re.fullmatch(r"((?:.*? => |\w+: )?(?:[^=]*? [|&]?= )?(?:\|[^|]*\| )?)(.*?)([,;]?)", body)
         if found and is_balanced(found[2]) and is_condition(found[2]):
             return f"{found[1]}{self.condition(found[2])}{found[3]}"
         if is_statement and is_balanced(body):
             return f"if !{self.on('is left out')} {{ {body} }}"
-        # An arm that closes for a violation has a value, so it can't be left out.
+        # An arm that closes for a violation has no default value, so it can't be left out.
         if (found := re.fullmatch(r"(.* => )([a-z_]+\.\w+\(.*\)),", body)) and "Violation::" not in body:
-            return f"{found[1]}{{ if !{self.on('is left out')} {{ {found[2]} }} }}"
+            return f"{found[1]}if {self.on('is left out')} {{ Default::default() }} else {{ {found[2]} }},"
         # The closure of a filter, or of a search.
         if (found := re.fullmatch(r"(.*\((?:\|[^|]*\| ))(.*?)(\).*)", body)) and is_condition(found[2]):
             return f"{found[1]}{self.condition(found[2])}{found[3]}"
@@ -170,7 +171,7 @@ def instrument(path: Path, place: str, first: int) -> tuple[list[Fault], list[st
     lines = path.read_text(encoding="utf-8").split("\n")
     faults: list[Fault] = []
     solid: list[str] = []
-    above = before = ""
+    above = ""
     for at, line in enumerate(lines):
         if "mod tests" in line:
             break
@@ -182,11 +183,10 @@ def instrument(path: Path, place: str, first: int) -> tuple[list[Fault], list[st
             continue
         code = found["code"] if found else line
         ids, above = (found["ids"] if found else above), ""
-        last, before = before, code
         if not ids:
             continue
         switches = Switches(first + len(faults))
-        result = switches.line(code.strip(), last)
+        result = switches.line(code.strip(), lines[at + 1].strip())
         where = f"{place}:{at + 1}"
         if result is None:
             solid.append(f"{ids} {where}: {code.strip()}")

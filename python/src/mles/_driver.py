@@ -1,36 +1,33 @@
 """Runs the protocol on asyncio: it connects, moves frames, and wakes the callers that wait."""
 
 import asyncio
-import atexit
 import contextlib
 import copy
-import importlib
 import inspect
 import logging
 import math
 import os
 import ssl
-import sys
 import time
 from collections.abc import Callable
-from functools import lru_cache, partial
+from functools import partial
 from types import MethodType
-from typing import Any
 from urllib.parse import urlsplit
 
 from websockets.exceptions import ConnectionClosed, WebSocketException
 from websockets.protocol import State
 
-from ._background import Loop, background
+from ._background import Loop
 from ._backoff import MAX_SECONDS
-from ._callbacks import Callbacks, await_callbacks
+from ._callbacks import Callbacks
 from ._errors import NotStored, Refused, Unconfirmed, Violation
+from ._exit import in_background, unraised, watch_child_process
 from ._inbox import Inbox
 from ._message import Message
 from ._options import Options
 from ._outbox import Outgoing, Result
 from ._protocol import Protocol, describe_close
-from ._socket import Socket, describe, open_socket, retry_after
+from ._socket import Socket, default_context, describe, open_socket, retry_after
 from ._status import Status
 from ._storage import describe_unstored, is_own_warning, warn_of_unstored
 
@@ -45,23 +42,6 @@ _BATCH_LENGTH = 2**14
 _NORMAL_CLOSURE = 1000
 
 _log = logging.getLogger("mles")
-_in_background: set["Driver"] = set()
-_unraised: dict["Driver", int] = {}  # The unstored messages that no NotStored has reported.
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_unraised.clear)
-    os.register_at_fork(after_in_child=_in_background.clear)
-
-
-def _default_context() -> ssl.SSLContext:
-    """Loading the system's certificates takes longer than publishing, so a context serves for up to a minute."""
-    variables = (os.environ.get(name) for name in ("SSL_CERT_FILE", "SSL_CERT_DIR", "SSLKEYLOGFILE"))
-    file = ssl.get_default_verify_paths().cafile
-    return _load_context(time.monotonic() // 60, file and os.stat(file).st_ctime_ns, *variables)
-
-
-@lru_cache(maxsize=1)
-def _load_context(*_version: object) -> ssl.SSLContext:
-    return ssl.create_default_context()
 
 
 def _resolve(outcome: asyncio.Future[Result], result: Result) -> None:
@@ -90,7 +70,7 @@ class Driver:
         self.inbox = Inbox(options.channel, options.position, options.is_feed)
         self.status = Status("connecting")
         self._on_status = on_status
-        self._context = context or _default_context()
+        self._context = context or default_context()
         self._retry = retry
         self._host = urlsplit(options.url).netloc
         self._task: asyncio.Task[None] | None = None
@@ -115,10 +95,10 @@ class Driver:
     async def start(self, timeout: float | None = None) -> None:
         """Returns when the client has joined."""
         self._task = asyncio.create_task(self._run(), name="mles")
-        _watch_child_process(os.getpid())
+        watch_child_process(os.getpid())
         if isinstance(self._task.get_loop(), Loop):
-            _in_background.add(self)
-            self._task.add_done_callback(lambda _: _in_background.discard(self))
+            in_background.add(self)
+            self._task.add_done_callback(lambda _: in_background.discard(self))
         try:
             await self._until(lambda: self.protocol.has_joined or self._error is not None, timeout)
             if not self.protocol.has_joined:
@@ -145,7 +125,7 @@ class Driver:
         try:
             await self.close(timeout)
         finally:
-            count = _unraised.pop(self, 0)
+            count = unraised.pop(self, 0)
         is_failing = cause is not None and not (isinstance(cause, SystemExit) and not cause.code)
         if count and not is_failing:
             raise NotStored(describe_unstored(self._host, count), count)
@@ -326,7 +306,7 @@ class Driver:
         reports = self.protocol.outbox.reports
         count, reports.unstored = reports.unstored, 0
         if count:
-            _unraised[self] = _unraised.get(self, 0) + count
+            unraised[self] = unraised.get(self, 0) + count
             self._callbacks.call(partial(warn_of_unstored, self._host, count))
 
     def _notify(self) -> None:
@@ -575,51 +555,3 @@ class Driver:
             await self._began_skipping.wait()
         await self._until_read(lambda: not self.inbox)
         self._problem = "the client fetches the messages for which it had no room"
-
-
-class _FailingStream:
-    """Python exits with status 120 if its last flush of `sys.stderr` fails.
-
-    An `atexit` function has no other way to fail, except `os._exit`, which would skip the program's own cleanup.
-    """
-
-    def __init__(self, stream: Any) -> None:
-        self._stream = stream
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._stream, name)
-
-    def flush(self) -> None:
-        self._stream.flush()
-        if _unraised and sys.is_finalizing():
-            raise OSError("a message may not be stored")
-
-
-@atexit.register
-def _await_reports_at_exit() -> None:
-    """For blocking clients that were not closed. They stay open, because a later `atexit` function may use them."""
-    waiting = [driver for driver in _in_background.copy() if driver.protocol.outbox.reports.are_awaited]
-    if waiting:
-        background().run(lambda: asyncio.gather(*(driver.await_reports() for driver in waiting)))
-    if _unraised and sys.stderr is not None:
-        sys.stderr = _FailingStream(sys.stderr)
-
-
-@lru_cache(maxsize=1)
-def _watch_child_process(_pid: int) -> None:
-    """A forked child of `multiprocessing` runs none of our `atexit` functions, and ends with `os._exit`."""
-    multiprocessing = sys.modules.get("multiprocessing")
-    if multiprocessing is None or multiprocessing.parent_process() is None:
-        return
-    real_exit = os._exit
-
-    def exit_after_reports(status: int) -> None:
-        try:
-            _await_reports_at_exit()
-            await_callbacks()
-        finally:
-            real_exit(status or (120 if _unraised else 0))
-
-    # Only the final call waits. By then, the child's threads and queues have ended.
-    finalize = importlib.import_module("multiprocessing.util").Finalize
-    finalize(None, setattr, (os, "_exit", exit_after_reports), exitpriority=-1000)

@@ -3,11 +3,13 @@
 import asyncio
 import contextlib
 import logging
+import os
 import random
 import socket
 import ssl
 import time
 from collections.abc import Callable, Iterator
+from functools import lru_cache
 from typing import Any, cast
 from urllib.parse import urlsplit
 from urllib.request import getproxies, proxy_bypass
@@ -147,6 +149,18 @@ class Socket(ClientConnection):
 class _Connect(connect):
     def process_redirect(self, exc: Exception) -> Exception | str:
         return exc  # Another server must not receive `auth`.
+
+
+def default_context() -> ssl.SSLContext:
+    """Loading the system's certificates takes longer than publishing, so a context serves for up to a minute."""
+    variables = (os.environ.get(name) for name in ("SSL_CERT_FILE", "SSL_CERT_DIR", "SSLKEYLOGFILE"))
+    file = ssl.get_default_verify_paths().cafile
+    return _load_context(time.monotonic() // 60, file and os.stat(file).st_ctime_ns, *variables)
+
+
+@lru_cache(maxsize=1)
+def _load_context(*_version: object) -> ssl.SSLContext:
+    return ssl.create_default_context()
 
 
 async def open_socket(url: str, context: ssl.SSLContext, pin: str | None) -> Socket:

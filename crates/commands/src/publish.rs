@@ -165,7 +165,8 @@ impl Pub {
     fn fields(&self) -> Result<(Fields, Option<String>), String> {
         let mut fields = Fields::default();
         let mut title = self.title.clone().unwrap_or_default();
-        let long_title = self.title.clone().filter(|_| fit_title(&mut title));
+        let was_cut = fit_title(&mut title);
+        let long_title = self.title.clone().filter(|_| was_cut);
         fields.set_title(&title);
         fields.set_priority(self.priority.unwrap_or_default());
         let tags = fields.set_tags(self.tags.as_deref().unwrap_or_default());

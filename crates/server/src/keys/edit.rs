@@ -148,23 +148,20 @@ impl<'a> KeyText<'a> {
     /// The new content, if a server will read it as intended.
     pub(super) fn apply(&self, edit: &Edit<'_>) -> Result<Vec<u8>, String> {
         let mut lines = Vec::from_iter(self.text.lines().map(str::to_owned));
-        let mut change = |number: usize, new: &dyn Fn(&str) -> Option<String>| {
-            if let Some(line) = new(&lines[number - 1]) {
-                lines[number - 1] = line;
-            }
-        };
         for (number, rule) in &self.lines.rules {
-            change(*number, &|line| {
-                rewrite(line, rule, edit.changed.get(rule)?)
-            });
+            let line = &mut lines[number - 1];
+            if let Some(target) = edit.changed.get(rule)
+                && let Some(new) = rewrite(line, rule, target)
+            {
+                *line = new;
+            }
         }
-        for (number, _) in self
-            .lines
-            .faulty
-            .iter()
-            .filter(|(_, line)| edit.revokes(line))
-        {
-            change(*number, &|line| revoked_forms(line).next());
+        for (number, faulty) in &self.lines.faulty {
+            let line = &lines[number - 1];
+            let revoked = edit.revokes(faulty).then(|| revoked_forms(line).next());
+            if let Some(new) = revoked.flatten() {
+                lines[number - 1] = new;
+            }
         }
         let content = String::from_iter(lines.into_iter().map(|line| line + "\n"));
 

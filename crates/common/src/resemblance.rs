@@ -5,14 +5,22 @@ use unicode_normalization::UnicodeNormalization;
 /// The folded form of a name. Names that resemble each other have the same folded form.
 #[must_use]
 pub fn fold(name: &str) -> String {
+    let is_plain = name.bytes().all(|byte| matches!(byte, b' '..=b'~'));
+    let upper = match is_plain {
+        true => name.to_ascii_uppercase(),
+        false => fold_unicode(name),
+    };
+    upper.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+fn fold_unicode(name: &str) -> String {
     let visible = name.chars().filter_map(|c| match is_gap(c) {
         true => Some(' '),
         false => (!is_invisible(c)).then_some(c),
     });
     let normalized: String = visible.nfkc().collect();
     // Neither conversion alone joins "ẞ", "ß" and "SS".
-    let upper = normalized.to_lowercase().to_uppercase();
-    upper.split_whitespace().collect::<Vec<_>>().join(" ")
+    normalized.to_lowercase().to_uppercase()
 }
 
 /// White space, the Hangul fillers and the empty Braille pattern.
@@ -62,6 +70,7 @@ mod tests {
         for name in ["ZOE M", "ZOËM", "Z\u{41e}Ë M", "猫 👍"] {
             assert_eq!(fold(name), name);
         }
+        assert_eq!([" zoe  M ", "zoe\tm\x7f"].map(fold), ["ZOE M"; 2]);
         assert_eq!(["WEISS", "Weiß", "WEIẞ"].map(fold), ["WEISS"; 3]);
     }
 }

@@ -182,7 +182,7 @@ fn notes(invitation: &Invitation, list: &KeyList, is_first: bool, is_private: bo
         .map(|(_, line)| &line.0)
         .filter(|other| other.key != rule.key);
     let valid = others.filter(|other| other.key.is_some() && !other.is_expired(now));
-    let earlier = valid.filter(|other| labels::have_one_holder(rule, other));
+    let earlier = labels::of_same_holder(rule, valid);
     let earlier = BTreeSet::from_iter(earlier.map(|other| &*other.who));
     let notes = [
         private_note(rule),

@@ -13,9 +13,13 @@ fn spellings(rule: &Rule) -> impl Iterator<Item = String> {
         .map(fold)
 }
 
-/// Whether both lines seem to belong to the same person or device.
-pub fn have_one_holder(one: &Rule, other: &Rule) -> bool {
-    spellings(one).any(|name| spellings(other).any(|other| other == name))
+/// Those of `others` that seem to belong to the same person or device as `rule`.
+pub fn of_same_holder<'a>(
+    rule: &Rule,
+    others: impl Iterator<Item = &'a Rule>,
+) -> impl Iterator<Item = &'a Rule> {
+    let names = Vec::from_iter(spellings(rule));
+    others.filter(move |other| spellings(other).any(|name| names.contains(&name)))
 }
 
 /// Checks that the label of a `new` key can be its name, without the operator saying so. The key would share its name,

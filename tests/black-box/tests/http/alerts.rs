@@ -30,10 +30,14 @@ pub(super) fn ntfy(server: &Server, request: &str, lines: &str, body: &[u8]) -> 
     (response.status, answer)
 }
 
-fn run_pub(binary: &Binary, server: &Server, options: &str) {
+fn start_pub(binary: &Binary, server: &Server, options: &str) -> Tool {
     let line = format!("pub {} -c c --insecure {options}", server.url());
     let args = Vec::from_iter(line.split(' '));
-    Tool::start(binary, &args, &[]).wait().assert_code(0);
+    Tool::start(binary, &args, &[])
+}
+
+fn run_pub(binary: &Binary, server: &Server, options: &str) {
+    start_pub(binary, server, options).wait().assert_code(0);
 }
 
 /// Q3.11, Q3.12
@@ -84,6 +88,12 @@ fn the_command_sends_a_file_with_a_caption(binary: &Binary) {
     alice.recv_until(Message::binary(format!(
         "x\0f\0N\0**{title}**\n{caption}\0note"
     )));
+
+    // The repeated title counts towards the limit of the caption.
+    let options = format!("--uid N --filename f -m x --title {title}tt --caption {caption}");
+    let refused = start_pub(binary, &server, &options).wait();
+    refused.assert_code(1);
+    refused.assert_error("the title and the caption have more than 4,096 bytes");
 }
 
 fn a_subscriber_of_ntfy_reads_several_topics(binary: &Binary) {

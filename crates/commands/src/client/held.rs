@@ -38,6 +38,11 @@ impl HeldHistory {
         if age != MessageAge::Live && self.size <= HELD_MAX {
             return Vec::new();
         }
+        self.release()
+    }
+
+    /// The updates that are held back, in order.
+    pub(crate) fn release(&mut self) -> Vec<Update> {
         self.size = 0;
         std::mem::take(&mut self.updates)
     }

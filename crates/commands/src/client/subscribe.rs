@@ -48,7 +48,7 @@ pub(crate) fn run(
     let mut program = join(config, options.clone(), sub.position())?;
     let outcome = loop {
         if reads_archive && until.is_some_and(|until| until <= Instant::now()) {
-            break sub.flush().break_value().unwrap_or_else(|| sub.timed_out());
+            break sub.timed_out();
         }
         if let Break(outcome) = sub.step(&program, until) {
             break outcome;
@@ -213,7 +213,6 @@ impl<W: Write> Subscribe<W> {
     /// Handles an update, and records the position after it if its output is completely written. The history is not
     /// held back, because a server with entries names the senders.
     fn update_at(&mut self, update: Update, position: Position) -> Step {
-        self.note_admission(&update);
         if let (Some(history), Update::Joined(join)) = (&mut self.history, &update) {
             history.names.add(&join.name);
         }
@@ -237,11 +236,6 @@ impl<W: Write> Subscribe<W> {
         self.end_if_complete()
     }
 
-    /// A replay can last longer than `--timeout`.
-    fn note_admission(&mut self, update: &Update) {
-        self.state.was_admitted |= matches!(update, Update::Message(_) | Update::Joined(_));
-    }
-
     /// Whether an update is only an effect of the second join: the own announcement, or the same gap again.
     fn is_echo(&self, update: &Update) -> bool {
         let Rejoin::Started(name) = &self.rejoin else {
@@ -252,11 +246,14 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn update(&mut self, update: Update) -> Step {
-        self.note_admission(&update);
         let updates = match &mut self.history {
             Some(history) => history.pass(update),
             None => vec![update],
         };
+        self.handle_all(updates)
+    }
+
+    fn handle_all(&mut self, updates: Vec<Update>) -> Step {
         updates.into_iter().try_for_each(|update| {
             self.handle(update)?;
             self.end_if_complete()
@@ -273,6 +270,8 @@ impl<W: Write> Subscribe<W> {
     }
 
     fn handle(&mut self, update: Update) -> Step {
+        // Any entry proves admission, even if the replay lasts longer than `--timeout`.
+        self.state.was_admitted |= matches!(update, Update::Message(_) | Update::Joined(_));
         match update {
             Update::Message(message) => self.received(&message),
             Update::Joined(join) => self.joined(&join),
@@ -350,7 +349,15 @@ impl<W: Write> Subscribe<W> {
         }
     }
 
-    fn timed_out(&self) -> Result<ExitCode, String> {
+    /// Prints what has arrived, and returns the exit code after `--timeout`.
+    fn timed_out(&mut self) -> Result<ExitCode, String> {
+        let held = self.history.as_mut().map(HeldHistory::release);
+        if let Break(outcome) = self.handle_all(held.unwrap_or_default()) {
+            return outcome;
+        }
+        if let Break(outcome) = self.flush() {
+            return outcome;
+        }
         timed_out(&self.wanted, &self.state)
     }
 

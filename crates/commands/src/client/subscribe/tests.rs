@@ -99,6 +99,27 @@ fn a_timeout_is_a_failure_if_something_is_missing() {
 }
 
 #[test]
+fn a_timeout_prints_the_history_that_waits_for_names() {
+    let mut out = Vec::new();
+    let names = Subscription {
+        names: true,
+        ..wanted(None, Format::Json, false)
+    };
+    let mut sub = Subscribe::new("wss://h", &mut out, false, names);
+    for update in [
+        Update::Status(Event::Connected),
+        received("hello", MessageAge::History, None),
+    ] {
+        assert_eq!(sub.update(update), Continue(()));
+    }
+
+    assert_eq!(sub.timed_out(), Ok(ExitCode::SUCCESS));
+    drop(sub);
+    let text = String::from_utf8(out).unwrap();
+    assert!(text.contains("\"payload\":\"hello\""), "{text}");
+}
+
+#[test]
 fn a_timeout_on_an_empty_channel_is_no_failure() {
     let mut sub = Subscribe::new(
         "wss://h",

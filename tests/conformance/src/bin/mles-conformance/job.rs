@@ -99,7 +99,7 @@ impl Job {
 
     /// On a signal, reports the results so far and exits. The other cases are unclear.
     fn report_on_signal(self: Arc<Self>, mut cases: Vec<Case>, files: Files) -> Result<(), String> {
-        // `nohup` redirects both, and its command must survive a hang-up.
+        // `nohup` redirects stdin and stderr, and its command must survive a hang-up.
         let has_terminal = io::stdin().is_terminal() || io::stderr().is_terminal();
         let hang_up = has_terminal.then_some(SIGHUP);
         let signals = Signals::new([SIGINT, SIGQUIT, SIGTERM].into_iter().chain(hang_up));

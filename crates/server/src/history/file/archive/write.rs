@@ -116,7 +116,7 @@ impl<'a> Tables<'a> {
             )?;
         }
 
-        // Permanent channels change only when a transaction adds to them.
+        // Other changes of permanent channels call `forget_permanent_bytes`.
         if let Some(permanent) = &mut *lock(&self.files.shortage.permanent_bytes) {
             let channels = (self.channels.iter()).filter(|(name, _)| self.is_permanent(name));
             *permanent += channels.filter_map(|(_, id)| growth.get(id)).sum::<i64>();

@@ -169,8 +169,8 @@ class Alerts(FamilyServer):
         with mles.connect(self.link, channel="alerts") as phone:
             for host, options, title, lines in (
                 ("nas", "", "firing Down", ["firing Down nas"]),
-                ("pi", "", "firing Down", ["firing Down nas", "firing Down pi"]),
-                ("nas", resolved, "firing Down", ["resolved Down nas", "firing Down pi"]),
+                ("pi", "", "firing Down", ["nas, pi", "firing Down nas", "firing Down pi"]),
+                ("nas", resolved, "firing Down", ["nas, pi", "resolved Down nas", "firing Down pi"]),
                 ("pi", resolved, "resolved Down", ["resolved Down pi"]),
             ):
                 labels = f"Down instance={host}"

@@ -121,6 +121,11 @@ fn a_second_error_of_a_clock_ends_the_first() {
     simulate_one(1_799_412_998_671);
 }
 
+#[test]
+fn expired_messages_cause_a_notice_before_the_messages_of_a_lagging_archive() {
+    simulate_one(6_001_911);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

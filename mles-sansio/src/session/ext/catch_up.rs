@@ -228,6 +228,8 @@ impl Sessions {
             let may_lack = fetched.has_hole || outlook.has_void_start;
             outlook.has_gap = may_lack && plan.has_answer(); // V4.3
             catch_up.has_gap = outlook.has_gap;
+            // Only the first batch shows a hole at the start, and an empty one has no message to mark.
+            catch_up.has_new_gap |= fetched.has_hole && fetched.messages.is_empty();
             catch_up.has_new_gap &= !outlook.has_gap;
             frames = plan.greet(cx, (conn, session), ended, &outlook);
         } else if catch_up.has_gap

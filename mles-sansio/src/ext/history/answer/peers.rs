@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use crate::history::lookup::Lookup;
 use crate::history::{Archived, Fetch, Hole, HoleKind, Loss, Position, Rows, Survey, UNKNOWN};
@@ -96,8 +97,8 @@ pub(super) fn missing<R: Rows>(
             }
         }
     }
-    missing.sort_unstable();
-    // The peer remembers only the last loss of a server, so that one needs the latest time.
+    // The peer remembers only the first report of a server's last loss, so that one needs the latest time.
+    missing.sort_unstable_by_key(|&(id, ts)| (id, Reverse(ts)));
     for of_server in missing.chunk_by_mut(|(first, _), (second, _)| first.server == second.server) {
         let mut latest = 0;
         for (_, ts) in of_server {
@@ -230,6 +231,20 @@ mod tests {
         assert_eq!(missing(&[2, 3, 5, 7]), [id(2, 4)]);
         assert_eq!(missing(&[2, 4, 5, 7]), [id(2, 3)]);
         assert_eq!(missing(&[2, 3, 4, 5, 7]), []);
+    }
+
+    /// V5.3
+    #[test]
+    fn a_number_in_two_holes_is_reported_once_with_the_later_time() {
+        let mut rows = rows(&[7]);
+        rows.holes = [
+            Hole::new(HoleKind::Missed, None, 50, 50),
+            Hole::new(HoleKind::Missed, Some(id(2, 6)), 106, 200),
+        ]
+        .into();
+
+        let Ok(missing) = missing(&rows, &Fetch::new("room".into()), &rows.holes, &[], 0, 0);
+        assert_eq!(missing, [(id(0, 50), 50), (id(2, 6), 106)]);
     }
 
     /// V4.6, V5.7

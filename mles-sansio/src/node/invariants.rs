@@ -17,7 +17,7 @@
 //! 13. Between events, no effect of a part is pending.
 //! 14. A subscribed device is present, due or idle, and its channel is marked.
 //! 15. The index of sessions that wait for their send rate is complete, and the first has a timer.
-//! 16. The index of resumed watchers contains only sessions that catch up or lag.
+//! 16. The index of resumed watchers contains only sessions.
 
 use core::hash::Hash;
 

@@ -140,12 +140,7 @@ impl Sessions {
             assert!(has_timer, "invariant 15: timer");
         }
         for &(_, conn) in &self.ext.catch_ups.resumed_watchers {
-            let is_behind =
-                |session: &super::Session| session.catch_up().is_some() || session.is_lagging();
-            assert!(
-                self.session(conn).is_some_and(is_behind),
-                "invariant 16: {conn:?}"
-            );
+            assert!(self.session(conn).is_some(), "invariant 16: {conn:?}");
         }
         assert_eq!(sessions, cx.out.stats.sessions, "invariant 1: sessions");
         timers

@@ -263,6 +263,24 @@ fn between_two_batches_a_watcher_hears_of_a_late_message_but_not_of_an_announcem
     }
 }
 
+/// V4.5, V6.6
+#[test]
+fn a_live_watcher_gets_a_notice_before_a_message_that_is_older_than_its_id() {
+    let mut server = with_slow_archive();
+    let watcher = resume_after_a1(&mut server, "all", Some(99));
+    let member = resume_after_a1(&mut server, "all", None);
+    let restricted = resume_after_a1(&mut server, "late", Some(99));
+    answer_fetches(&mut server);
+
+    forward(
+        &mut server,
+        &[record(B, 1, 1_400_000), record(B, 2, 1_500_001)],
+    );
+    assert_eq!(server.take(watcher), "a2 a3 gap b1 b2");
+    assert_eq!(server.take(member), "a2 a3 b1 b2");
+    assert_eq!(server.take(restricted), "a2 a3 b2");
+}
+
 /// Whether a client with the second id of an earlier run gets a gap. `lost` is the number of a stored loss.
 fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
     let mut alone = config(9);

@@ -44,7 +44,7 @@ pub(crate) struct CatchUps {
     /// archive still works on them.
     pub(crate) orphans: BTreeMap<ConnId, Instant>,
     budget: Budget,
-    /// The resumed watchers that catch up (V6.6). One that starts to lag stays here until it leaves.
+    /// The watchers that have resumed after an id (V6.6).
     pub(crate) resumed_watchers: BTreeSet<(GroupId, ConnId)>,
 }
 
@@ -107,9 +107,6 @@ impl Sessions {
             return;
         };
         cx.channels.update(group, |it| it.waiting.stop(conn));
-        if outlook.overtaken.is_some() {
-            self.ext.catch_ups.resumed_watchers.insert((group, conn));
-        }
         let catch_up = Box::new(CatchUp {
             plan,
             feed,
@@ -292,10 +289,6 @@ impl Sessions {
             }
             // The numbers that `since` covers replace the limit of a watcher.
             catch_up.plan.watch = None;
-            self.ext
-                .catch_ups
-                .resumed_watchers
-                .remove(&(session.group, conn));
             let mut plan = catch_up.plan;
             plan.prefix = frames;
             self.replay_window(cx, conn, plan.seq_at_join, plan);

@@ -48,6 +48,10 @@ impl Sessions {
             .flatten()
             .map(|it| plan.outlook(cx, it, conn, session));
         let outlook: Outlook = outlook.unwrap_or_default();
+        if outlook.overtaken.is_some() {
+            let watchers = &mut self.ext.catch_ups.resumed_watchers;
+            watchers.insert((session.group, conn));
+        }
         // V4.3
         if outlook.needs_archive {
             self.begin_catch_up(cx, conn, plan, outlook, None);

@@ -1,19 +1,39 @@
-//! Gap notices for resumed watchers whose catch-up omits a message by its date (spec: V6.6).
+//! Gap notices for resumed watchers when a message is older than their id (spec: V6.6).
 
+use crate::api::Output;
 use crate::context::Context;
+use crate::ext::wire::replay::GAP_NOTICE;
 use crate::session::{Conn, Sessions};
-use crate::types::{ConnId, GroupId, Record};
+use crate::types::{ConnId, Frame, GroupId, Record};
 use crate::wire::header::announces;
 
 impl Sessions {
-    /// Applies `note_overtaken` to a new message, of which sessions in a catch-up get no broadcast.
+    /// Call it before the broadcast of a new message, which sessions in a catch-up do not get.
     #[inline]
-    pub(crate) fn note_arrival(&mut self, cx: &Context, group: GroupId, record: &Record) {
+    pub(crate) fn note_arrival(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
         if !self.ext.catch_ups.resumed_watchers.is_empty()
             && let Some(channel) = cx.channels.get(group)
             && !announces(&record.frame, &record.uid, &channel.name)
         {
             self.note_overtaken(group, record.ts);
+            if record.stamp > record.ts {
+                self.warn_of_late(cx, group, record);
+            }
+        }
+    }
+
+    /// A watcher's id does not show whether it had a late message before this server lost it.
+    fn warn_of_late(&self, cx: &mut Context, group: GroupId, record: &Record) {
+        let of_channel = (group, ConnId(0))..=(group, ConnId(u64::MAX));
+        for &(_, conn) in self.ext.catch_ups.resumed_watchers.range(of_channel) {
+            if let Some(session) = self.session(conn)
+                && session.is_live()
+                && session.floor().admits(record)
+                && session.notices_from() > Some(record.ts)
+            {
+                let frames = Frame::text(GAP_NOTICE).into();
+                cx.out.emit(Output::Send { conn, frames });
+            }
         }
     }
 

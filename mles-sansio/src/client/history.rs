@@ -155,7 +155,8 @@ impl Client {
         if facts.start.is_some() && (history.last.take().is_some() || reached.start.is_none()) {
             reached.start = reached.start.max(facts.start); // V1.5
         }
-        let advance = Advance::up_to(reached.start);
+        let mut advance = Advance::up_to(reached.start);
+        advance.date = reached.date; // V1.2
         if let Some(replay) = self.state.replay().filter(|replay| !replay.compares) {
             if gap {
                 // At once, because a stored position may pass the gap before the next message.

@@ -234,6 +234,17 @@ fn a_gap_in_the_first_replay_is_reported_at_once() {
     assert_eq!(user.stored()["start"], 10);
 }
 
+/// V1.2
+#[test]
+fn a_chosen_start_is_a_date_on_every_connection() {
+    let mut user = User::connect(|it| it.start = Some(10));
+    assert_eq!(user.header["date"], 10);
+    user.envelope(json!({"accepted": 0, "start": 10}));
+    user.message(1, 1, 20);
+    user.mark();
+    assert_eq!(user.restart().header["date"], 10);
+}
+
 /// V1.5, E4.5, H2.1
 #[test]
 fn start_rises_above_the_servers_that_since_leaves_out() {

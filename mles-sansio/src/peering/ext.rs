@@ -18,7 +18,7 @@ impl Peering {
 
     /// Whether this node has to be the upper end of a link that it has dialed.
     pub(super) fn ext_turns_new_link(&self, cx: &Context, peer: NodeId) -> bool {
-        self.links.has_upstream() && !self.ext_prefers(peer) && self.ext_refuses_turns(cx) // G2.2
+        !self.ext_prefers(peer) && self.ext_refuses_turns(cx) // G2.2
     }
 
     pub(super) fn ext_refuses_turns(&self, cx: &Context) -> bool {

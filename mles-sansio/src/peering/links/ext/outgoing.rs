@@ -23,12 +23,12 @@ impl Links {
     ) {
         let link = self.by_conn.get_mut(&conn);
         if let Some(sync) = link.and_then(|link| link.ext.deletions.as_mut()) {
-            // V5.2: no frame of a channel overtakes these, because they fill the batch.
+            // No frame of a channel overtakes these, because they fill the batch.
             while sync.is_due
                 && !batch.is_full()
                 && let Some(frame) = sync.next_frame(cx, conn)
             {
-                batch.put(frame);
+                batch.put(frame); // V5.2
             }
         }
         if !batch.is_full() {

@@ -1,5 +1,7 @@
 //! Hosts that share an engine and also peer with each other, or with others (G2).
 
+use std::time::Duration;
+
 use mles_sansio::NodeId;
 
 use super::LIMITS;
@@ -85,4 +87,27 @@ fn two_engines_do_not_meet() {
     let dials = log.iter().filter(|line| line.contains("-> dial")).count();
     assert!((1..=3).contains(&dials), "{dials} probes in ten minutes");
     assert_eq!(paths(&net), [[NodeId::backbone(0)], [NodeId::backbone(1)]]);
+}
+
+/// G2.2: the host with two trees in its list has no engine itself.
+#[test]
+fn a_tree_joins_a_host_below_the_engine() {
+    let mut net = world(&[&[1, 2], &[], &[ENGINE]]);
+    net.settle(120);
+    let engine = NodeId::backbone(0);
+    let paths = paths(&net);
+    assert!(paths.iter().all(|path| path.first() == Some(&engine)));
+}
+
+/// G2.2, G2.4
+#[test]
+fn a_host_keeps_its_link_to_the_engine_when_it_finds_another_tree() {
+    for other in [1, OTHER_ENGINE] {
+        let mut net = world(&[&[ENGINE, other], &[]]);
+        net.settle(1);
+        for _ in 0..2400 {
+            net.settle_for(Duration::from_millis(50));
+            assert_eq!(paths(&net)[0], [NodeId::backbone(0)], "with peer {other}");
+        }
+    }
 }

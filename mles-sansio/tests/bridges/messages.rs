@@ -53,6 +53,22 @@ fn members_behind_a_bridge_stay_announced() {
     }
 }
 
+/// J2.9: a name that has left this node may still be in use behind the bridge.
+#[test]
+fn a_bridged_channel_keeps_old_announcements() {
+    let mut net = net_with(|config| config.history_limit = 4);
+    let dave = net.join(0, "dave", "room");
+    let alice = net.join(0, "alice", "room");
+    net.settle(5);
+    net.cut(net.clients[dave].wire.unwrap());
+    (0..4).for_each(|_| net.say(alice, "hi"));
+    net.settle(5);
+
+    let bob = net.join(0, "bob", "room");
+    net.settle(1);
+    assert!(net.received(bob).contains(&announcement("dave")));
+}
+
 #[test]
 fn one_channel_on_both_sides() {
     // B1.1, B1.3 (the older server panics at a ping), B1.4, B1.5: alice is on the node and eve on

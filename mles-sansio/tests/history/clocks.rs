@@ -61,6 +61,17 @@ fn a_message_after_a_wrong_clock_has_a_later_position_and_the_right_date() {
     assert_eq!([&envelope["ts"], &envelope["position"]], [now, message.ts]);
 }
 
+/// V8.1
+#[test]
+fn a_restored_message_raises_the_positions_of_every_channel() {
+    let mut server = Server::new(9);
+    server.step(mles_sansio::Input::Restore {
+        channel: "other".into(),
+        record: record(A, 1, DAY),
+    });
+    assert!(server.post("m1")[0].ts > START + DAY);
+}
+
 /// V8.2
 #[test]
 fn a_date_within_a_minute_of_the_position_is_not_recorded() {

@@ -247,6 +247,15 @@ fn a_message_that_is_evicted_during_the_wait_is_no_gap() {
     }
 }
 
+/// E5.4, V2.3
+#[test]
+fn the_id_of_a_direct_message_causes_no_gap() {
+    let mut server = Server::new(9);
+    let posted = server.post("m1 m2");
+    let since = format!("dddddd000001.1 {}", posted[0].id());
+    assert_eq!(server.replay(json!({"since": since})), "answer m2");
+}
+
 fn newest_page(server: &Server) -> Page {
     let window = server
         .world

@@ -156,6 +156,17 @@ fn a_loss_is_no_older_than_the_previous_message_of_its_origin() {
     assert_eq!(server.store.holes, [loss]);
 }
 
+/// V5.3
+#[test]
+fn a_loss_that_is_less_than_an_hour_ahead_keeps_its_time() {
+    let minute = 60_000_000;
+    let mut server = Server::kept(9);
+    let peer = server.joined_link(A);
+    server.report_lost(peer, &record(A, 1, minute));
+    let loss = Loss::new(ROOM.into(), A, 1, START + minute);
+    assert_eq!(server.store.holes, [loss]);
+}
+
 #[test]
 fn the_loss_of_an_accepted_message_is_ignored() {
     // V5.3

@@ -23,5 +23,6 @@ mod slowdown;
 mod stamps;
 mod start;
 mod store;
+mod versions;
 
 use crate::common::START;

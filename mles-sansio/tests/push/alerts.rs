@@ -119,6 +119,27 @@ fn an_alarm_reaches_only_devices_that_may_read_it() {
     assert_eq!(host.take(), ["tablet room smoke: two (1)"]);
 }
 
+/// V11.3
+#[test]
+fn an_edit_reaches_only_devices_that_may_read_its_original() {
+    let mut host = Host::new();
+    let mut late = rule("late", Rights::Read);
+    late.from = Some(START + 60_000_000);
+    host.set_rules(vec![late, rule("all", Rights::ReadWrite)]);
+    host.subscribe("alice", "all", "phone");
+    host.subscribe("bob", "late", "tablet");
+    host.say("carol", "all", "one");
+    let original = host.world.node.history("room").last().unwrap().id();
+    host.wait(2 * MINUTE);
+    host.take();
+
+    host.say("carol", "all", &format!("two (corrects {original})"));
+    host.wait(2 * MINUTE);
+    let notified = host.take();
+    let devices = Vec::from_iter(notified.iter().filter_map(|line| line.split(' ').next()));
+    assert_eq!(devices, ["phone"]);
+}
+
 /// N2.7
 #[test]
 fn a_device_that_ends_during_an_alarm_is_left_out() {

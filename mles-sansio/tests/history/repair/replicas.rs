@@ -213,6 +213,18 @@ fn a_report_names_what_the_archive_cannot_hold() {
 
 /// V10.5
 #[test]
+fn a_report_names_a_channel_that_the_archive_does_not_keep() {
+    let (mut server, peer) = with_replica(Retention::Forever);
+    server.wait(SECOND);
+    server.tell(peer, no_changes(1, 1));
+    server.tell(peer, json!({"repair": "channels", "channels": ["other"]}));
+    server.tell(peer, json!({"repair": "channels", "channels": []}));
+    let examples = protection(&server).here.examples;
+    assert_eq!(examples, [("other".into(), Lack::Channel)]);
+}
+
+/// V10.5
+#[test]
 fn a_supplier_lists_the_payloads_that_exceed_the_size_of_the_request() {
     let (mut server, peer) = with_replica(Retention::Forever);
     let mut large = record(A, 1, 1);

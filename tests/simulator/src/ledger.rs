@@ -116,6 +116,8 @@ pub(crate) struct Ledger<'a> {
     pub(crate) damaged_payloads: Vec<(usize, usize)>,
     /// The archive of each server without faults, from when another server's file was first damaged.
     pub(crate) intact_archives: BTreeMap<usize, Vec<archives::Archive>>,
+    /// The channels in the file of each server, at the end of the audit.
+    pub(crate) final_archives: Vec<Vec<archives::Archive>>,
     pub(crate) has_loss_on_link: bool,
     /// When each server has got its first copies from repair.
     pub(crate) first_copies: BTreeMap<usize, Time>,
@@ -228,6 +230,7 @@ impl<'a> Ledger<'a> {
             invitation: None,
             damaged_payloads: Vec::new(),
             intact_archives: BTreeMap::new(),
+            final_archives: Vec::new(),
             has_loss_on_link: false,
             first_copies: BTreeMap::new(),
             revoked_at: None,

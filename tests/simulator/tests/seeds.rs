@@ -126,6 +126,24 @@ fn expired_messages_cause_a_notice_before_the_messages_of_a_lagging_archive() {
     simulate_one(6_001_911);
 }
 
+/// V5.3
+#[test]
+fn a_peer_learns_the_date_of_a_loss_that_follows_a_power_cut() {
+    simulate_one(1_799_539_322_418);
+}
+
+/// V6.6
+#[test]
+fn a_poller_gets_a_notice_before_a_message_that_its_server_has_got_back() {
+    simulate_one(1_799_539_320_595);
+}
+
+/// V8.6
+#[test]
+fn a_new_archive_keeps_a_message_whose_wrong_date_has_expired() {
+    simulate_one(1_799_539_319_841);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

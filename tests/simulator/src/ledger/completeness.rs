@@ -76,6 +76,7 @@ impl Ledger<'_> {
                 && self.is_auditor(reader)
                 && receipts
                     .any(|receipt| receipt.is_promised && !self.may_be_destroyed(number, receipt))
+                && !self.is_stored_but_expired(message, setup.server)
             {
                 return reader.violates(
                     "a message that is reported as stored is stored",
@@ -112,6 +113,19 @@ impl Ledger<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Pages must hide a message whose date has expired (V4.2), so only the file can show that it is stored.
+    fn is_stored_but_expired(&self, message: &Message, server: usize) -> bool {
+        let channels = self.final_archives.get(server);
+        let Some(archive) = channels.and_then(|channels| channels.get(message.channel)) else {
+            return false;
+        };
+        message.copies.iter().any(|copy| {
+            let row = archive.rows.get(&copy.id);
+            row.is_some_and(|row| row.has_payload)
+                && self.is_born_expired(copy, server, message.channel)
+        })
     }
 
     /// When a message last arrived at the reader's server. A copy from repair has no receipt.

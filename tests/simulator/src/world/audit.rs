@@ -121,6 +121,8 @@ impl World<'_> {
             .iter()
             .any(|process| process.inspect(has_copies) == Some(true));
         self.count(Rare::CopiesAreStored, has_copies);
+        let archives = (0..servers).map(|server| self.read_archive(server).unwrap_or_default());
+        self.ledger.final_archives = archives.collect();
         self.ledger.judge(&mut self.coverage)?;
         self.coverage.findings = self.ledger.plant_faults();
         unaided.and_then(|()| self.compare_archives())

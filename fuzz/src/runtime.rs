@@ -27,6 +27,9 @@ pub const NAMES: [&str; 4] = ["a", "b", "ü", "\"\\\u{1}"];
 /// The text that a client may have sent behind its replay (J2.7).
 pub const MARK: &str = "mark";
 
+/// The text of each direct message (E5.4).
+pub const DIRECT: &str = "direct";
+
 /// The same on all connections, so that a handshake is valid on any of them.
 pub const NONCES: Nonces = Nonces {
     dialer: 1,
@@ -157,6 +160,11 @@ impl Runtime {
 
     /// A frame arrives, if the connection is read.
     pub fn frame(&mut self, conn: ConnId, frame: Frame) {
+        self.read(conn, Event::Frame { conn, frame });
+    }
+
+    /// Passes the input for a frame, if the connection is read.
+    pub(crate) fn read(&mut self, conn: ConnId, input: impl Into<Input>) {
         if let Some(known) = self.conns.get_mut(&conn) {
             match known.reading {
                 Reading::First => known.reading = Reading::Paused,
@@ -164,7 +172,7 @@ impl Runtime {
                 Reading::On => {}
             }
         }
-        self.handle(Event::Frame { conn, frame });
+        self.handle(input);
     }
 
     /// A client connects and sends this header.
@@ -294,7 +302,7 @@ impl Runtime {
     }
 
     /// What a link is sent can be read by the other end (F1). A client is sent nothing alone but
-    /// its mark, its token, notices, and frames with an envelope.
+    /// its mark, its token, notices, direct messages, and frames with an envelope.
     fn sent(&mut self, conn: ConnId, frames: &Frames) {
         let remote = self.conn(conn).remote;
         let may_be_link = remote == Remote::Peer;
@@ -304,6 +312,9 @@ impl Runtime {
         }
         match frames {
             Frames::One(frame) if *frame == Frame::text(MARK) => {}
+            Frames::One(frame) if *frame == Frame::text(DIRECT) => assert!(!may_be_link, "E5.4"),
+            // V4.5: if a key hides messages, each member gets its own copy. The recorder checks who may.
+            _ if remote == Remote::Client && self.node.has_rules() => {}
             Frames::One(frame) if remote == Remote::Bridge => assert!(header::parse(frame).is_ok()),
             Frames::One(frame) if remote == Remote::Feed => {
                 assert!(Item::parse(frame).is_some(), "{frame}")

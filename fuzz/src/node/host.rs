@@ -3,10 +3,10 @@
 use arbitrary::{Arbitrary, Unstructured};
 use mles_sansio::access::Rights;
 use mles_sansio::history::{self, GeneralLoss};
-use mles_sansio::{ConnId, NodeId, control};
+use mles_sansio::{ConnId, Frame, NodeId, control};
 
-use super::{Name, Newest, Step, one_of};
-use crate::runtime::{Runtime, START};
+use super::{Name, Newest, Size, Step, one_of};
+use crate::runtime::{DIRECT, Runtime, START};
 
 /// One thing that happens.
 #[derive(Arbitrary, Clone, Debug, PartialEq, Eq)]
@@ -18,6 +18,11 @@ pub(super) enum HostStep {
     Refuse(Newest),
     /// The host has lost messages up to so many seconds after the start.
     Lose(u8),
+    TryAgain(Newest),
+    /// A client sends a text, which the host refuses.
+    RefuseMessage(Newest, Size),
+    /// The host sends a text to one member, under this uid.
+    Send(Newest, Name),
 }
 
 /// The most that the host allows.
@@ -60,6 +65,16 @@ impl HostStep {
                     number: u64::from(seconds) + 1,
                     ts: START + u64::from(seconds) * 1_000_000,
                 }));
+            }
+            Self::TryAgain(conn) => runtime.handle(control::Input::TryAgain(id(conn))),
+            Self::RefuseMessage(conn, Size(size)) => {
+                let frame = Frame::text(vec![b'x'; size]);
+                let refusal = control::Input::RefuseMessage(id(conn), frame, "no".into());
+                runtime.read(id(conn), refusal);
+            }
+            Self::Send(conn, uid) => {
+                let frame = Frame::text(DIRECT);
+                runtime.handle(control::Input::Send(id(conn), uid.0.into(), frame));
             }
         }
     }

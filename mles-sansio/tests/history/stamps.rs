@@ -364,3 +364,40 @@ fn a_dated_cursor_stays_exact_after_the_window_has_evicted_its_message() {
     assert_eq!(server.window(), "a1");
     assert_eq!(resume(&mut server, &dated).0, "");
 }
+
+/// What a feed of two channels gets after the cursor of `a3`. The message `b1` has the same time,
+/// and arrives later on the other channel.
+fn after_a_shared_time(limit: usize) -> String {
+    let mut server = start(limit);
+    let peer = server.joined_link(C);
+    let both =
+        |cursor| json!({"feed": true, "channel": "room,other", "watch": 99, "cursor": cursor});
+    let feed = server.join(both(Value::Null));
+    for seq in 1..=3 {
+        server.forward(peer, &record(A, seq, 1_500_000 + seq));
+    }
+    let cursor = server.envelopes_with(feed, "at").remove(2)["cursor"].take();
+    server.step(mles_sansio::Input::Restore {
+        channel: "other".into(),
+        record: Record {
+            stamp: START + 1_500_004,
+            ..record(B, 1, 1_500_003)
+        },
+    });
+    server.forward(peer, &record(A, 4, 1_600_000));
+
+    let resumed = server.join(both(cursor));
+    server.take(resumed)
+}
+
+/// Z3.1
+#[test]
+fn a_cursor_does_not_cover_a_later_arrival_of_its_time_on_another_channel() {
+    assert_eq!(after_a_shared_time(9), "b1 a4");
+}
+
+/// Z3.1, Z3.7
+#[test]
+fn the_cursor_of_an_evicted_message_is_not_taken_for_that_of_another() {
+    assert_eq!(after_a_shared_time(1), "b1 a4");
+}

@@ -144,6 +144,12 @@ fn a_new_archive_keeps_a_message_whose_wrong_date_has_expired() {
     simulate_one(1_799_539_319_841);
 }
 
+/// Z3.1
+#[test]
+fn a_feed_gets_a_late_message_of_another_channel_with_the_time_of_its_cursor() {
+    simulate_one(1_799_541_987_567);
+}
+
 /// A change of the generator gives these seeds other plans.
 #[test]
 fn seeds_with_rare_interleavings_pass() {

@@ -116,8 +116,14 @@ fn locate_late(
     if doubted > 0 && (doubted..=doubted + SKEW_MAX).contains(&date) {
         return Some((Some(Start::after_stamp(doubted)), true));
     }
+    // The cursor may belong to another message of that time, which has left its window.
+    let held = sources
+        .iter()
+        .map(|(channel, _)| &channel.history.ext.losses);
+    let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark);
+    let mut losses = held.flat_map(|losses| losses.iter()).chain(forgotten);
     match candidates[..] {
-        [portable] => Some(locate(cx, portable, sources)),
+        [portable] if losses.all(|mark| mark.ts < date) => Some(locate(cx, portable, sources)),
         _ => None,
     }
 }

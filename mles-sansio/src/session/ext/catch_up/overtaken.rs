@@ -1,5 +1,6 @@
 //! Gap notices for resumed watchers when a message is older than their id (spec: V6.6).
 
+use crate::access::{Original, Sight};
 use crate::api::Output;
 use crate::context::Context;
 use crate::ext::wire::replay::GAP_NOTICE;
@@ -16,20 +17,28 @@ impl Sessions {
             && !announces(&record.frame, &record.uid, &channel.name)
         {
             self.note_overtaken(group, record.ts);
-            if record.stamp > record.ts {
-                self.warn_of_late(cx, group, record);
+            if record.stamp > record.ts && !channel.history.is_repeat(record) {
+                let original = channel.originals().of(record);
+                self.warn_of_late(cx, group, record, original);
             }
         }
     }
 
     /// A watcher's id does not show whether it had a late message before this server lost it.
-    fn warn_of_late(&self, cx: &mut Context, group: GroupId, record: &Record) {
+    fn warn_of_late(
+        &self,
+        cx: &mut Context,
+        group: GroupId,
+        record: &Record,
+        original: Option<Original>,
+    ) {
         let of_channel = (group, ConnId(0))..=(group, ConnId(u64::MAX));
         for &(_, conn) in self.ext.catch_ups.resumed_watchers.range(of_channel) {
             if let Some(session) = self.session(conn)
                 && session.is_live()
-                && session.floor().admits(record)
                 && session.notices_from() > Some(record.ts)
+                && session.floor().admits(record)
+                && session.floor().sight(original) == Sight::Visible
             {
                 let frames = Frame::text(GAP_NOTICE).into();
                 cx.out.emit(Output::Send { conn, frames });

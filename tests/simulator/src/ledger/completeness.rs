@@ -67,7 +67,10 @@ impl Ledger<'_> {
             if is_own || setup.kind == Kind::Export {
                 continue;
             }
-            let mut receipts = message.copies.iter().flat_map(|copy| reader.receipts(copy));
+            let copies = message.copies.iter();
+            let mut receipts = copies
+                .filter(|copy| !self.is_stored_but_expired(copy, setup.server, message.channel))
+                .flat_map(|copy| reader.receipts(copy));
             // A full archive refuses such messages, and never removes them.
             let is_permanent = self.setup.servers[setup.server].keep[message.channel] == "forever";
             if (is_archived || is_permanent)
@@ -76,7 +79,6 @@ impl Ledger<'_> {
                 && self.is_auditor(reader)
                 && receipts
                     .any(|receipt| receipt.is_promised && !self.may_be_destroyed(number, receipt))
-                && !self.is_stored_but_expired(message, setup.server)
             {
                 return reader.violates(
                     "a message that is reported as stored is stored",
@@ -115,17 +117,11 @@ impl Ledger<'_> {
         Ok(())
     }
 
-    /// Pages must hide a message whose date has expired (V4.2), so only the file can show that it is stored.
-    fn is_stored_but_expired(&self, message: &Message, server: usize) -> bool {
+    /// Pages must hide a message whose position has expired (V4.2), so only the file can show that it is stored.
+    fn is_stored_but_expired(&self, copy: &Accepted, server: usize, channel: usize) -> bool {
         let channels = self.final_archives.get(server);
-        let Some(archive) = channels.and_then(|channels| channels.get(message.channel)) else {
-            return false;
-        };
-        message.copies.iter().any(|copy| {
-            let row = archive.rows.get(&copy.id);
-            row.is_some_and(|row| row.has_payload)
-                && self.is_born_expired(copy, server, message.channel)
-        })
+        let row = channels.and_then(|channels| channels.get(channel)?.rows.get(&copy.id));
+        row.is_some_and(|row| row.has_payload) && self.is_born_expired(copy, server, channel)
     }
 
     /// When a message last arrived at the reader's server. A copy from repair has no receipt.

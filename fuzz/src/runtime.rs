@@ -313,8 +313,10 @@ impl Runtime {
         match frames {
             Frames::One(frame) if *frame == Frame::text(MARK) => {}
             Frames::One(frame) if *frame == Frame::text(DIRECT) => assert!(!may_be_link, "E5.4"),
-            // V4.5: if a key hides messages, each member gets its own copy. The recorder checks who may.
-            _ if remote == Remote::Client && self.node.has_rules() => {}
+            // V4.5: if a key hides messages, each member gets its own copy.
+            _ if remote == Remote::Client && self.node.has_rules() => {
+                assert!(frames.iter().all(|frame| wire::parse(frame).is_none()));
+            }
             Frames::One(frame) if remote == Remote::Bridge => assert!(header::parse(frame).is_ok()),
             Frames::One(frame) if remote == Remote::Feed => {
                 assert!(Item::parse(frame).is_some(), "{frame}")

@@ -153,3 +153,17 @@ fn a_scheduled_probe_waits_for_a_turn_that_keeps_the_root() {
     node.receive(1, &turn(A));
     assert!(node.wait(5 * SECOND).iter().any(is_dial));
 }
+
+/// U1.1
+#[test]
+fn a_node_without_an_upstream_takes_one_although_a_turn_is_unanswered() {
+    let mut node = Linked::new(open_peering());
+    node.link_above(1, A, &[]);
+    node.link_below(2, B);
+    node.receive(2, &turn(B));
+    let (conn, how) = (ConnId(2), Ending::CloseFrame(1001));
+    node.event(Event::Closed { conn, how });
+
+    node.link_above(3, B, &[]);
+    assert_eq!(node.world.node.path(), [B]);
+}

@@ -186,6 +186,8 @@ impl Accepted {
 pub(crate) struct Receipt {
     pub(crate) server: usize,
     pub(crate) at: Time,
+    /// The number of earlier receipts for all copies of the message. Two copies can arrive at the same time.
+    pub(crate) order: usize,
     pub(crate) is_kept: bool,
     /// When a fault may have destroyed every trace of it on that server.
     pub(crate) forgotten_at: Option<Time>,
@@ -299,6 +301,11 @@ impl<'a> Ledger<'a> {
             deleted: None,
         });
         copies.len() > 1
+    }
+
+    pub(crate) fn receipt_count(&self, message: usize) -> usize {
+        let copies = self.messages[message].copies.iter();
+        copies.map(|copy| copy.receipts.len()).sum()
     }
 
     /// A message has arrived over a link.

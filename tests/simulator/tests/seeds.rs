@@ -211,6 +211,7 @@ fn seeds_with_rare_interleavings_pass() {
         1_799_091_446_358,
         1_799_091_647_569,
         1_799_091_653_509,
+        1_799_543_114_971,
     ];
 
     let step = if runs_all_seeds() { 1 } else { 20 };

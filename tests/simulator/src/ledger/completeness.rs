@@ -86,7 +86,7 @@ impl Ledger<'_> {
                 );
             }
             // V7.6: the first copy that a server has represents the message, for example by its date.
-            let arrival = |copy| reader.receipts(copy).map(|receipt| receipt.at).min();
+            let arrival = |copy| reader.receipts(copy).map(|receipt| receipt.order).min();
             let first_arrival = message.copies.iter().filter_map(arrival).min();
             let Some(copy) = message
                 .copies

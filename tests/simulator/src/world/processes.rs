@@ -422,6 +422,7 @@ impl World<'_> {
         Receipt {
             server,
             at: self.now(),
+            order: self.ledger.receipt_count(message),
             is_kept: !keep.is_empty() && !is_keep_off,
             forgotten_at: None,
             is_promised: false,

@@ -23,10 +23,11 @@ impl Node {
             return false;
         };
         let cx = &mut self.cx;
-        self.sessions.note_arrival(cx, group, record);
+        let is_repeat = accepted.ext.repeat.is_some();
+        self.sessions.note_arrival(cx, group, record, is_repeat);
         let member = sender.member();
         let author = self.sessions.author_with_token(cx, group, member, record);
-        if accepted.ext.repeat.is_some() {
+        if is_repeat {
             // V7.6: only the author learns of it.
         } else if readers.is_restricted {
             let recipients = (group, member.or(author));

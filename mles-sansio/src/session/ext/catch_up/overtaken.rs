@@ -1,7 +1,8 @@
 //! Gap notices for resumed watchers when a message is older than their id (spec: V6.6).
 
-use crate::access::{Original, Sight};
+use crate::access::Sight;
 use crate::api::Output;
+use crate::channel::Channel;
 use crate::context::Context;
 use crate::ext::wire::replay::GAP_NOTICE;
 use crate::session::{Conn, Sessions};
@@ -11,39 +12,46 @@ use crate::wire::header::announces;
 impl Sessions {
     /// Call it before the broadcast of a new message, which sessions in a catch-up do not get.
     #[inline]
-    pub(crate) fn note_arrival(&mut self, cx: &mut Context, group: GroupId, record: &Record) {
+    pub(crate) fn note_arrival(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        record: &Record,
+        is_repeat: bool,
+    ) {
         if !self.ext.catch_ups.resumed_watchers.is_empty()
             && let Some(channel) = cx.channels.get(group)
             && !announces(&record.frame, &record.uid, &channel.name)
         {
             self.note_overtaken(group, record.ts);
-            if record.stamp > record.ts && !channel.history.is_repeat(record) {
-                let original = channel.originals().of(record);
-                self.warn_of_late(cx, group, record, original);
+            if record.stamp > record.ts && !is_repeat {
+                for conn in self.watchers_past(group, channel, record) {
+                    let frames = Frame::text(GAP_NOTICE).into();
+                    cx.out.emit(Output::Send { conn, frames });
+                }
             }
         }
     }
 
-    /// A watcher's id does not show whether it had a late message before this server lost it.
-    fn warn_of_late(
+    /// The live watchers that get a late message although their id is newer. The id does not show
+    /// whether a watcher had the message before this server lost it.
+    fn watchers_past(
         &self,
-        cx: &mut Context,
         group: GroupId,
+        channel: &Channel,
         record: &Record,
-        original: Option<Original>,
-    ) {
+    ) -> impl Iterator<Item = ConnId> {
         let of_channel = (group, ConnId(0))..=(group, ConnId(u64::MAX));
-        for &(_, conn) in self.ext.catch_ups.resumed_watchers.range(of_channel) {
-            if let Some(session) = self.session(conn)
-                && session.is_live()
-                && session.notices_from() > Some(record.ts)
-                && session.floor().admits(record)
-                && session.floor().sight(original) == Sight::Visible
-            {
-                let frames = Frame::text(GAP_NOTICE).into();
-                cx.out.emit(Output::Send { conn, frames });
-            }
-        }
+        let watchers = self.ext.catch_ups.resumed_watchers.range(of_channel);
+        let originals = channel.originals();
+        watchers.map(|(_, conn)| *conn).filter(move |conn| {
+            self.session(*conn).is_some_and(|session| {
+                session.is_live()
+                    && session.notices_from() > Some(record.ts)
+                    && session.floor().admits(record)
+                    && originals.sight(session.floor(), record) == Sight::Visible
+            })
+        })
     }
 
     /// A message or a loss with this date is new. A resumed watcher gets a notice before its next

@@ -367,7 +367,7 @@ fn a_dated_cursor_stays_exact_after_the_window_has_evicted_its_message() {
 
 /// What a feed of two channels gets after the cursor of `a3`. The message `b1` has the same time,
 /// and arrives later on the other channel.
-fn after_a_shared_time(limit: usize) -> String {
+fn after_a_shared_time(limit: usize, deletes_a3: bool) -> String {
     let mut server = start(limit);
     let peer = server.joined_link(C);
     let both =
@@ -385,6 +385,9 @@ fn after_a_shared_time(limit: usize) -> String {
         },
     });
     server.forward(peer, &record(A, 4, 1_600_000));
+    if deletes_a3 {
+        server.step(erase(&record(A, 3, 1_500_003)));
+    }
 
     let resumed = server.join(both(cursor));
     server.take(resumed)
@@ -393,11 +396,17 @@ fn after_a_shared_time(limit: usize) -> String {
 /// Z3.1
 #[test]
 fn a_cursor_does_not_cover_a_later_arrival_of_its_time_on_another_channel() {
-    assert_eq!(after_a_shared_time(9), "b1 a4");
+    assert_eq!(after_a_shared_time(9, false), "b1 a4");
 }
 
 /// Z3.1, Z3.7
 #[test]
 fn the_cursor_of_an_evicted_message_is_not_taken_for_that_of_another() {
-    assert_eq!(after_a_shared_time(1), "b1 a4");
+    assert_eq!(after_a_shared_time(1, false), "b1 a4");
+}
+
+/// Z3.1, Z3.7
+#[test]
+fn the_cursor_of_a_deleted_message_is_not_taken_for_that_of_another() {
+    assert_eq!(after_a_shared_time(9, true), "b1 a4");
 }

@@ -116,16 +116,23 @@ fn locate_late(
     if doubted > 0 && (doubted..=doubted + SKEW_MAX).contains(&date) {
         return Some((Some(Start::after_stamp(doubted)), true));
     }
-    // The cursor may belong to another message of that time, which has left its window.
-    let held = sources
-        .iter()
-        .map(|(channel, _)| &channel.history.ext.losses);
-    let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark);
-    let mut losses = held.flat_map(|losses| losses.iter()).chain(forgotten);
     match candidates[..] {
-        [portable] if losses.all(|mark| mark.ts < date) => Some(locate(cx, portable, sources)),
+        [portable] if !may_have_removed(cx, sources, date) => Some(locate(cx, portable, sources)),
         _ => None,
     }
+}
+
+/// Whether a message of this time may have left a window. A cursor can then belong to that message.
+fn may_have_removed(cx: &Context, sources: &[Source<'_>], date: u64) -> bool {
+    let channels = || sources.iter().map(|(channel, _)| channel);
+    let held = channels().flat_map(|channel| channel.history.ext.losses.iter());
+    let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark);
+    let mut losses = held.chain(forgotten);
+    let mut deletions = channels().flat_map(|channel| cx.ext.deletions.of(&channel.name));
+
+    let is_lost = losses.any(|mark| mark.ts >= date);
+    let is_deleted = deletions.any(|deletion| deletion.newest >= date);
+    is_lost || is_deleted // Z3.7
 }
 
 /// The place after the message that has this cursor by its date, if a window contains that message.

@@ -16,9 +16,12 @@ const BY_ID: &str = "id IN (SELECT id FROM archived WHERE channel = ?1 AND serve
     UNION ALL SELECT id FROM archived \
     WHERE channel = ?1 AND target_server = ?2 AND target_seq = ?3 AND role NOT NULL)";
 
-/// A position is never before its date, and most rows have no other date.
-const BY_DATE: &str =
-    "channel = ?1 AND ts BETWEEN ?2 AND ?3 OR channel = ?1 AND date BETWEEN ?2 AND ?3";
+/// A position is never before its date, and most rows have no other date. No row meets both
+/// conditions. With `OR`, SQLite would keep the ids of all selected rows in memory.
+const BY_DATE: [&str; 2] = [
+    "channel = ?1 AND ts BETWEEN ?2 AND ?3",
+    "channel = ?1 AND date BETWEEN ?2 AND ?3 AND ts NOT BETWEEN ?2 AND ?3",
+];
 
 /// Passes at least those messages to `visit` that match the filter.
 pub(crate) fn select(
@@ -61,16 +64,19 @@ pub(crate) fn select_from_archive(
     let mut select =
         connection.prepare("SELECT id, name FROM kept WHERE name = ifnull(?, name)")?;
     let channels = select.query_map([&filter.channel], |row| Ok((row.get(0)?, row.get(1)?)))?;
-    let (condition, values) = match filter.id {
-        Some(id) => (BY_ID, [id.server, id.number]),
-        None => (BY_DATE, [filter.since.unwrap_or(0), filter.latest()]),
+    let (conditions, values): (&[&str], _) = match filter.id {
+        Some(id) => (&[BY_ID], [id.server, id.number]),
+        None => (&BY_DATE, [filter.since.unwrap_or(0), filter.latest()]),
     };
     let [first, second] = values.map(|value| i64::try_from(value).unwrap_or(i64::MAX));
     let select = format!(
-        "SELECT server, seq, ts, uid, who, sent, ifnull(date, ts), typeof(payload) = 'blob', {} FROM archived WHERE {condition}",
+        "SELECT server, seq, ts, uid, who, sent, ifnull(date, ts), typeof(payload) = 'blob', {} FROM archived",
         references::COLUMNS
     );
-    let mut select = connection.prepare(&select)?;
+    let parts = conditions
+        .iter()
+        .map(|part| format!("{select} WHERE {part}"));
+    let mut select = connection.prepare(&Vec::from_iter(parts).join(" UNION ALL "))?;
     for channel in channels {
         let (channel, name): (i64, String) = channel?;
         let (name, mut rows) = (Name::from(name), select.query([channel, first, second])?);

@@ -281,6 +281,23 @@ fn a_live_watcher_gets_a_notice_before_a_message_that_is_older_than_its_id() {
     assert_eq!(server.take(restricted), "a2 a3 b2");
 }
 
+/// V6.6
+#[test]
+fn a_live_watcher_gets_a_notice_before_a_recovered_message_that_is_older_than_its_id() {
+    let mut server = start(9);
+    let (recovered, peer) = (record(B, 1, 1_000_000), server.joined_link(B));
+    server.report_lost(peer, &recovered);
+    server.step(lost(peer.conn));
+    let newer = record(A, 1, 1_500_000);
+    forward(&mut server, std::slice::from_ref(&newer));
+    let (since, start) = (id(A, 1), newer.ts);
+    let watcher = server.join(json!({"watch": 99, "since": since, "start": start, "sent": null}));
+    assert_eq!(server.take(watcher), "");
+
+    forward(&mut server, &[recovered]);
+    assert_eq!(server.take(watcher), "gap b1");
+}
+
 /// Whether a client with the second id of an earlier run gets a gap. `lost` is the number of a stored loss.
 fn has_gap_after(run: NodeId, stored: StoredStamps, lost: Option<u64>) -> bool {
     let mut alone = config(9);
@@ -366,13 +383,11 @@ fn a_dated_cursor_stays_exact_after_the_window_has_evicted_its_message() {
 }
 
 /// What a feed of two channels gets after the cursor of `a3`. The message `b1` has the same time,
-/// and arrives later on the other channel.
-fn after_a_shared_time(limit: usize, deletes_a3: bool) -> String {
+/// and arrives later on the other channel. `deleted` has numbers of the messages `a1` to `a4`.
+fn after_a_shared_time(limit: usize, deleted: &[u64]) -> String {
     let mut server = start(limit);
     let peer = server.joined_link(C);
-    let both =
-        |cursor| json!({"feed": true, "channel": "room,other", "watch": 99, "cursor": cursor});
-    let feed = server.join(both(Value::Null));
+    let feed = server.join(json!({"feed": true, "watch": 99}));
     for seq in 1..=3 {
         server.forward(peer, &record(A, seq, 1_500_000 + seq));
     }
@@ -385,28 +400,41 @@ fn after_a_shared_time(limit: usize, deletes_a3: bool) -> String {
         },
     });
     server.forward(peer, &record(A, 4, 1_600_000));
-    if deletes_a3 {
-        server.step(erase(&record(A, 3, 1_500_003)));
+    for seq in deleted {
+        let after = if *seq == 4 {
+            1_600_000
+        } else {
+            1_500_000 + seq
+        };
+        server.step(erase(&record(A, *seq, after)));
     }
+    server.step(lost(peer.conn));
+    server.step(lost(feed));
 
-    let resumed = server.join(both(cursor));
+    server.set_rules(vec![rule("all", Rights::Read, |rule| rule.may_list = true)]);
+    let hash = mles_sansio::auth::hash("dash\0", "*", mles_sansio::Key::new(b"all").as_ref());
+    let mut header = json!({"uid": "dash", "channel": "*", "feed": true, "watch": 99});
+    (header["auth"], header["cursor"]) = (format!("{hash:x}").into(), cursor);
+    let resumed = server.join(header);
     server.take(resumed)
 }
 
 /// Z3.1
 #[test]
 fn a_cursor_does_not_cover_a_later_arrival_of_its_time_on_another_channel() {
-    assert_eq!(after_a_shared_time(9, false), "b1 a4");
+    assert_eq!(after_a_shared_time(9, &[]), "b1 a4");
 }
 
 /// Z3.1, Z3.7
 #[test]
 fn the_cursor_of_an_evicted_message_is_not_taken_for_that_of_another() {
-    assert_eq!(after_a_shared_time(1, false), "b1 a4");
+    assert_eq!(after_a_shared_time(1, &[]), "b1 a4");
 }
 
 /// Z3.1, Z3.7
 #[test]
 fn the_cursor_of_a_deleted_message_is_not_taken_for_that_of_another() {
-    assert_eq!(after_a_shared_time(9, true), "b1 a4");
+    assert_eq!(after_a_shared_time(9, &[3]), "b1 a4");
+    // The server forgets the empty channel.
+    assert_eq!(after_a_shared_time(9, &[1, 2, 3, 4]), "b1");
 }

@@ -25,6 +25,8 @@ pub(crate) struct Delivery {
     pub(crate) readers: Readers,
     /// Present if the readers already have this message under another id (V7.6).
     pub(crate) repeat: Option<Repeat>,
+    /// Whether this server had lost the message (V6.6).
+    pub(crate) is_recovered: bool,
     /// If the runtime stores entries: the channel, and the rule that has admitted the sender.
     pub(crate) stored: Option<(Name, Option<Name>)>,
 }
@@ -67,6 +69,7 @@ impl Accepted {
     #[inline]
     pub(crate) fn ext_after_link(&mut self, loss: Option<Mark>) {
         self.ext.readers.is_observed &= loss.is_none();
+        self.ext.is_recovered = loss.is_some();
     }
 }
 
@@ -104,6 +107,7 @@ impl Channel {
             repeat: may_repeat
                 .then(|| self.history.find_repeat(record))
                 .flatten(),
+            is_recovered: false,
             stored: None,
         }
     }

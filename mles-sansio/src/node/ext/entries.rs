@@ -23,11 +23,10 @@ impl Node {
             return false;
         };
         let cx = &mut self.cx;
-        let is_repeat = accepted.ext.repeat.is_some();
-        self.sessions.note_arrival(cx, group, record, is_repeat);
+        self.sessions.note_arrival(cx, group, record, &accepted.ext);
         let member = sender.member();
         let author = self.sessions.author_with_token(cx, group, member, record);
-        if is_repeat {
+        if accepted.ext.repeat.is_some() {
             // V7.6: only the author learns of it.
         } else if readers.is_restricted {
             let recipients = (group, member.or(author));

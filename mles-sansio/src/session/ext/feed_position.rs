@@ -128,7 +128,10 @@ fn may_have_removed(cx: &Context, sources: &[Source<'_>], date: u64) -> bool {
     let held = channels().flat_map(|channel| channel.history.ext.losses.iter());
     let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark);
     let mut losses = held.chain(forgotten);
-    let mut deletions = channels().flat_map(|channel| cx.ext.deletions.of(&channel.name));
+    let of_held = channels().flat_map(|channel| cx.ext.deletions.of(&channel.name));
+    let all = cx.ext.deletions.since(0).map(|(_, deletion, _)| deletion);
+    let of_forgotten = all.filter(|deletion| cx.channels.id(&deletion.channel).is_none());
+    let mut deletions = of_held.chain(of_forgotten);
 
     let is_lost = losses.any(|mark| mark.ts >= date);
     let is_deleted = deletions.any(|deletion| deletion.newest >= date);

@@ -3,6 +3,7 @@
 use crate::access::Sight;
 use crate::api::Output;
 use crate::channel::Channel;
+use crate::channel::ext::Delivery;
 use crate::context::Context;
 use crate::ext::wire::replay::GAP_NOTICE;
 use crate::session::{Conn, Sessions};
@@ -17,14 +18,15 @@ impl Sessions {
         cx: &mut Context,
         group: GroupId,
         record: &Record,
-        is_repeat: bool,
+        delivery: &Delivery,
     ) {
         if !self.ext.catch_ups.resumed_watchers.is_empty()
             && let Some(channel) = cx.channels.get(group)
             && !announces(&record.frame, &record.uid, &channel.name)
         {
             self.note_overtaken(group, record.ts);
-            if record.stamp > record.ts && !is_repeat {
+            let is_late = record.stamp > record.ts || delivery.is_recovered;
+            if is_late && delivery.repeat.is_none() {
                 for conn in self.watchers_past(group, channel, record) {
                     let frames = Frame::text(GAP_NOTICE).into();
                     cx.out.emit(Output::Send { conn, frames });

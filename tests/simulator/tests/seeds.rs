@@ -64,6 +64,7 @@ fn a_loss_follows_the_lost_messages_while_the_counter_is_ahead() {
 #[test]
 fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
     simulate_one(1_799_463_289_682);
+    simulate_one(1_799_548_876_242);
 }
 
 /// V4.5

@@ -8,10 +8,12 @@ use mles_common::io::file::with_suffix;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags};
 
+use super::open_log::sync_again;
 use super::schema;
 use super::trouble::Trouble;
 use super::wal;
 use crate::history::base::location::{identity, log_of, target};
+use crate::history::base::platform::Machine;
 
 /// How long another program may keep the file busy.
 pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,14 +25,24 @@ pub(crate) const WITHOUT_LOG: &str = "?immutable=1";
 /// turns locks off. It is unsafe while a server writes, but such a server has created `-shm`.
 const WITHOUT_LOCKS: &str = "?vfs=unix-none";
 
-/// Opens a file to write.
+/// Opens a file for a command that writes. After a failed sync, it first brings the log to the disk.
 pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
+    let (connection, log) = (open_to_write(path)?, log_of(path));
+    if wal::has_failed_sync(path) && log.exists() {
+        let file = File::options().read(true).write(true).open(&log)?;
+        sync_again(&connection, &file, &log, &Machine::default())?;
+    }
+    Ok(connection)
+}
+
+fn open_to_write(path: &Path) -> Result<Connection, Trouble> {
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags)?;
     configure(&connection)?;
     connection.set_prepared_statement_cache_capacity(64);
-    // The last connection would delete a damaged log, which the salvage needs.
-    let keeps_log = wal::check(path).is_err();
+    // The last connection would copy and delete the log. The salvage needs a damaged log, and one that is not on the
+    // disk must not be copied.
+    let keeps_log = wal::has_failed_sync(path) || wal::check(path).is_err();
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
     // Any row that moves or leaves may be the copy of a message that is deleted later.
     connection.execute_batch("PRAGMA secure_delete = ON")?;
@@ -45,7 +57,7 @@ pub(super) fn connect_to_locked(
     locked: Option<(u64, u64)>,
 ) -> Result<Connection, Trouble> {
     // Only the first statement opens the log.
-    let connection = connect(path)?;
+    let connection = open_to_write(path)?;
     if identity(path.metadata()) != locked {
         return Err(Trouble::Passing("it was replaced".to_owned()));
     }

@@ -281,11 +281,10 @@ impl Drop for Database {
     /// After a failed sync, the log is the only complete copy of its pages, so SQLite must not delete it.
     fn drop(&mut self) {
         let _ = self.flusher.wait();
-        if self.has_failed_sync() {
-            let _ = self
-                .connection
-                .set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true);
-        }
+        let _ = self.connection.set_db_config(
+            DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE,
+            self.has_failed_sync(),
+        );
     }
 }
 

@@ -51,7 +51,8 @@ impl OpenLog {
         };
         let length = log.lock_file.metadata()?.len();
         if length == AFTER_FAILURE
-            && let Err(trouble) = log.recover(connection)
+            && let Err(trouble) = sync_again(connection, &log.file, &log.path, machine)
+                .and_then(|()| empty_log(connection, &log.path))
         {
             log.failure.get_or_init(|| trouble.to_string());
         } else if length <= AFTER_FAILURE {
@@ -60,17 +61,6 @@ impl OpenLog {
             let _ = log.lock_file.sync_data();
         }
         Ok(log)
-    }
-
-    /// The log must be on the disk before it is copied, or an interrupted copy would damage the database.
-    fn recover(&self, connection: &Connection) -> Result<(), Trouble> {
-        let write_lock = Transaction::new_unchecked(connection, TransactionBehavior::Immediate)?;
-        self.machine.write_again(&self.file)?;
-        drop(write_lock);
-
-        let synced = self.machine.sync(&self.file, &self.path);
-        synced.map_err(Trouble::unsynced)?;
-        empty_log(connection, &self.path)
     }
 
     /// Fails if a sync has failed.
@@ -156,6 +146,21 @@ impl OpenLog {
             tracing::debug!("--history-file: can't write to the lock file: {error}");
         }
     }
+}
+
+/// Writes and syncs a log after a failed sync. The log must be on the disk before it is copied, or an interrupted copy
+/// would damage the database.
+pub(super) fn sync_again(
+    connection: &Connection,
+    log: &File,
+    path: &Path,
+    machine: &Machine,
+) -> Result<(), Trouble> {
+    let write_lock = Transaction::new_unchecked(connection, TransactionBehavior::Immediate)?;
+    machine.write_again(log)?;
+    drop(write_lock);
+
+    machine.sync(log, path).map_err(Trouble::unsynced)
 }
 
 /// Copies the write-ahead log into the file, and cuts it to nothing.

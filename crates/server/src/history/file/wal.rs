@@ -48,6 +48,12 @@ impl Synced {
 /// The length of the lock file after a failed sync. It is usually a byte longer, because shortening needs no room.
 pub(super) const AFTER_FAILURE: u64 = 13;
 
+/// Whether the log of this history file may have pages that are readable, but not on the disk.
+pub(super) fn has_failed_sync(path: &Path) -> bool {
+    let lock_file = lock_of(path).metadata();
+    lock_file.is_ok_and(|file| file.len() == AFTER_FAILURE)
+}
+
 pub(crate) fn salt_of(log: &File) -> Option<Salt> {
     read_at(log, 16)
 }

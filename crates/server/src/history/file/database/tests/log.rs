@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::io::Errno;
 
 use super::*;
+use crate::history::file::connection::connect;
 use crate::history::file::wal;
 
 #[derive(Debug, Default)]
@@ -75,6 +76,24 @@ fn after_a_failed_sync_nothing_succeeds_until_the_log_is_copied() {
         number(&database.connection, "SELECT count(*) FROM entry").unwrap(),
         3
     );
+}
+
+#[test]
+fn after_a_failed_sync_only_a_recovered_log_is_copied_at_the_close() {
+    let folder = TestDir::new();
+    let path = after_failed_sync(&folder).path.clone();
+    let (log, before) = (log_of(&path), std::fs::read(&path).unwrap());
+
+    let connection = connect(&path).unwrap();
+    assert_eq!(
+        number(&connection, "SELECT count(*) FROM entry").unwrap(),
+        2
+    );
+    drop(connection);
+    assert!(log.exists() && std::fs::read(&path).unwrap() == before);
+
+    Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
+    assert!(!log.exists());
 }
 
 #[test]

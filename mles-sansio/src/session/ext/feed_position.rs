@@ -14,6 +14,7 @@ use crate::types::{EntryId, Record};
 /// counter or from another product has no place (V8.4).
 pub(super) fn locate(
     cx: &Context,
+    feed: &Feed,
     cursor: Cursor,
     sources: &[Source<'_>],
 ) -> (Option<Start>, bool) {
@@ -48,7 +49,7 @@ pub(super) fn locate(
         return (exact.or(by_date), is_gone || !is_plausible);
     }
     if found.is_none()
-        && let Some(place) = locate_late(cx, cursor, sources)
+        && let Some(place) = locate_late(cx, feed, cursor, sources)
     {
         return place;
     }
@@ -73,6 +74,7 @@ pub(super) fn locate(
 /// Places a cursor that can be the dated one of a late message (Z3.7).
 fn locate_late(
     cx: &Context,
+    feed: &Feed,
     cursor: Cursor,
     sources: &[Source<'_>],
 ) -> Option<(Option<Start>, bool)> {
@@ -117,24 +119,26 @@ fn locate_late(
         return Some((Some(Start::after_stamp(doubted)), true));
     }
     match candidates[..] {
-        [portable] if !may_have_removed(cx, sources, date) => Some(locate(cx, portable, sources)),
+        [portable] if !may_have_removed(cx, feed, sources, date) => {
+            Some(locate(cx, feed, portable, sources))
+        }
         _ => None,
     }
 }
 
-/// Whether a message of this time may have left a window. A cursor can then belong to that message.
-fn may_have_removed(cx: &Context, sources: &[Source<'_>], date: u64) -> bool {
-    let channels = || sources.iter().map(|(channel, _)| channel);
-    let held = channels().flat_map(|channel| channel.history.ext.losses.iter());
-    let forgotten = cx.channels.forgotten_losses().map(|(_, mark)| mark);
-    let mut losses = held.chain(forgotten);
-    let of_held = channels().flat_map(|channel| cx.ext.deletions.of(&channel.name));
-    let all = cx.ext.deletions.since(0).map(|(_, deletion, _)| deletion);
-    let of_forgotten = all.filter(|deletion| cx.channels.id(&deletion.channel).is_none());
-    let mut deletions = of_held.chain(of_forgotten);
+/// Whether a message of the feed with this time may have left a window. A cursor can then belong to that message.
+fn may_have_removed(cx: &Context, feed: &Feed, sources: &[Source<'_>], date: u64) -> bool {
+    let counts = |channel: &str, ts| ts >= date && feed.may_read(channel, ts);
+    let mut held = sources
+        .iter()
+        .flat_map(|(channel, _)| channel.history.ext.losses.iter());
+    let mut forgotten = cx.channels.forgotten_losses();
+    // The deletion of its last message ends a channel, which is then not among the sources.
+    let mut deletions = cx.ext.deletions.since(0);
 
-    let is_lost = losses.any(|mark| mark.ts >= date);
-    let is_deleted = deletions.any(|deletion| deletion.newest >= date);
+    let is_lost =
+        held.any(|mark| mark.ts >= date) || forgotten.any(|(name, mark)| counts(name, mark.ts));
+    let is_deleted = deletions.any(|(_, deletion, _)| counts(&deletion.channel, deletion.newest));
     is_lost || is_deleted // Z3.7
 }
 

@@ -61,7 +61,7 @@ impl Feed {
     fn replay(&self, cx: &Context, cursor: Option<Cursor>, last: u64) -> Replay {
         let sources = self.sources(cx);
         let (start, is_unplaced) =
-            cursor.map_or((None, false), |cursor| locate(cx, cursor, &sources));
+            cursor.map_or((None, false), |cursor| locate(cx, self, cursor, &sources));
         let mut remaining = start.clone().unwrap_or_default();
         let (mut selected, mut newest, mut work) = (Vec::new(), None::<Candidate<'_>>, 0);
         // Without stored stamps, messages from before this run resume by their date.

@@ -21,7 +21,7 @@ use crate::history::file::schema;
 use crate::history::file::select::select;
 use crate::history::file::tables::kept;
 use crate::history::file::trouble::Trouble;
-use crate::history::file::vacuum;
+use crate::history::file::{vacuum, wal};
 
 /// What was deleted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,6 +76,11 @@ pub fn forget(path: &Path, channel: &str, progress: OnProgress<'_>) -> Result<Fo
 
 fn open(path: &Path, server_runs: bool) -> Result<Connection, Trouble> {
     check_log(path)?;
+    // Only the server can tell whether the system has dropped a part of the log since.
+    if server_runs && wal::has_failed_sync(path) {
+        let why = "the server can't sync it; try again when the server stores messages again";
+        return Err(Trouble::Passing(why.to_owned()));
+    }
     let mut connection = connect(path)?;
     connection.busy_timeout(BUSY_TIMEOUT)?;
     // A transaction that begins with a read fails at once if the server writes meanwhile.

@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use mles_common::io::file::with_suffix;
 use rusqlite::config::DbConfig;
-use rusqlite::{Connection, OpenFlags};
+use rusqlite::{Connection, OpenFlags, Transaction, TransactionBehavior};
 
-use super::open_log::sync_again;
 use super::schema;
 use super::trouble::Trouble;
 use super::wal;
@@ -31,6 +30,7 @@ pub(crate) fn connect(path: &Path) -> Result<Connection, Trouble> {
     if wal::has_failed_sync(path) && log.exists() {
         let file = File::options().read(true).write(true).open(&log)?;
         sync_again(&connection, &file, &log, &Machine::default())?;
+        keep_log(&connection, wal::check(path).is_err())?;
     }
     Ok(connection)
 }
@@ -40,10 +40,11 @@ fn open_to_write(path: &Path) -> Result<Connection, Trouble> {
     let connection = Connection::open_with_flags(path, flags)?;
     configure(&connection)?;
     connection.set_prepared_statement_cache_capacity(64);
-    // The last connection would copy and delete the log. The salvage needs a damaged log, and one that is not on the
-    // disk must not be copied.
-    let keeps_log = wal::has_failed_sync(path) || wal::check(path).is_err();
-    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, keeps_log)?;
+    // The salvage needs a damaged log, and a log that is not on the disk must not be copied.
+    keep_log(
+        &connection,
+        wal::has_failed_sync(path) || wal::check(path).is_err(),
+    )?;
     // Any row that moves or leaves may be the copy of a message that is deleted later.
     connection.execute_batch("PRAGMA secure_delete = ON")?;
     Ok(connection)
@@ -104,7 +105,7 @@ pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Troubl
     configure(&connection)?;
     if options == WITHOUT_LOCKS {
         // Otherwise SQLite deletes a damaged log when the connection closes.
-        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+        keep_log(&connection, true)?;
         connection.execute_batch("PRAGMA locking_mode = EXCLUSIVE")?;
     }
     if schema::version(&connection)? == 0 {
@@ -112,6 +113,27 @@ pub(crate) fn open_with(path: &Path, options: &str) -> Result<Connection, Troubl
     }
     schema::add_views(&connection)?;
     Ok(connection)
+}
+
+/// Writes and syncs a log after a failed sync. The log must be on the disk before it is copied, or an interrupted copy
+/// would damage the database.
+pub(super) fn sync_again(
+    connection: &Connection,
+    log: &File,
+    path: &Path,
+    machine: &Machine,
+) -> Result<(), Trouble> {
+    let write_lock = Transaction::new_unchecked(connection, TransactionBehavior::Immediate)?;
+    machine.write_again(log)?;
+    drop(write_lock);
+
+    machine.sync(log, path).map_err(Trouble::unsynced)
+}
+
+/// Unless the log is kept, the last connection copies it into the database when it closes, and deletes it.
+pub(super) fn keep_log(connection: &Connection, is_kept: bool) -> Result<(), Trouble> {
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, is_kept)?;
+    Ok(())
 }
 
 fn configure(connection: &Connection) -> Result<(), Trouble> {

@@ -7,10 +7,9 @@ use std::time::{Duration, Instant};
 
 use mles_sansio::Name;
 use rusqlite::Connection;
-use rusqlite::config::DbConfig;
 
 use super::archive::Archive;
-use super::connection::connect_to_locked;
+use super::connection::{connect_to_locked, keep_log, sync_again};
 use super::flusher::Flusher;
 use super::lock::Lock;
 use super::open_log::OpenLog;
@@ -172,7 +171,11 @@ impl Database {
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
     /// that is in its place now.
     pub(crate) fn leave(self) {
-        // It fails if the disk is gone, and the log with it.
+        // These fail if the disk is gone, and the log with it.
+        if self.has_failed_sync() {
+            let log = &self.flusher.log;
+            let _ = sync_again(&self.connection, &log.file, &log.path, &self.machine);
+        }
         let _ = checkpoint(&self.connection, "TRUNCATE");
     }
 
@@ -281,10 +284,7 @@ impl Drop for Database {
     /// After a failed sync, the log is the only complete copy of its pages, so SQLite must not delete it.
     fn drop(&mut self) {
         let _ = self.flusher.wait();
-        let _ = self.connection.set_db_config(
-            DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE,
-            self.has_failed_sync(),
-        );
+        let _ = keep_log(&self.connection, self.has_failed_sync());
     }
 }
 

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 
 use mles_common::io::thread::lock;
-use rusqlite::{Connection, Transaction, TransactionBehavior};
+use rusqlite::Connection;
 
+use super::connection::sync_again;
 use super::sql::{PAGE_SIZE, checkpoint};
 use super::trouble::Trouble;
 use super::wal::{AFTER_FAILURE, FRAME_HEADER, HEADER, Log, Synced, salt_of};
@@ -146,21 +147,6 @@ impl OpenLog {
             tracing::debug!("--history-file: can't write to the lock file: {error}");
         }
     }
-}
-
-/// Writes and syncs a log after a failed sync. The log must be on the disk before it is copied, or an interrupted copy
-/// would damage the database.
-pub(super) fn sync_again(
-    connection: &Connection,
-    log: &File,
-    path: &Path,
-    machine: &Machine,
-) -> Result<(), Trouble> {
-    let write_lock = Transaction::new_unchecked(connection, TransactionBehavior::Immediate)?;
-    machine.write_again(log)?;
-    drop(write_lock);
-
-    machine.sync(log, path).map_err(Trouble::unsynced)
 }
 
 /// Copies the write-ahead log into the file, and cuts it to nothing.

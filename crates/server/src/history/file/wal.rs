@@ -49,7 +49,7 @@ impl Synced {
 pub(super) const AFTER_FAILURE: u64 = 13;
 
 /// Whether the log of this history file may have pages that are readable, but not on the disk.
-pub(super) fn has_failed_sync(path: &Path) -> bool {
+pub(crate) fn has_failed_sync(path: &Path) -> bool {
     let lock_file = lock_of(path).metadata();
     lock_file.is_ok_and(|file| file.len() == AFTER_FAILURE)
 }

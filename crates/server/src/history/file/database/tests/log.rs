@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::io::Errno;
 
 use super::*;
-use crate::history::file::connection::connect;
+use crate::history::base::location::{identity, log_of};
+use crate::history::file::connection::{connect, connect_to_locked};
 use crate::history::file::wal;
 
 #[derive(Debug, Default)]
@@ -84,7 +85,7 @@ fn after_a_failed_sync_only_a_recovered_log_is_copied_at_the_close() {
     let path = after_failed_sync(&folder).path.clone();
     let (log, before) = (log_of(&path), std::fs::read(&path).unwrap());
 
-    let connection = connect(&path).unwrap();
+    let connection = connect_to_locked(&path, identity(path.metadata())).unwrap();
     assert_eq!(
         number(&connection, "SELECT count(*) FROM entry").unwrap(),
         2
@@ -94,6 +95,21 @@ fn after_a_failed_sync_only_a_recovered_log_is_copied_at_the_close() {
 
     Database::open(&path, Lock::for_test(&path), &Machine::default()).unwrap();
     assert!(!log.exists());
+}
+
+#[test]
+fn after_a_failed_sync_a_command_needs_a_stopped_server_and_leaves_no_log() {
+    let folder = TestDir::new();
+    let database = after_failed_sync(&folder);
+    let path = database.path.clone();
+    let refusal = crate::history::contents::forget(&path, "room").unwrap_err();
+    assert!(refusal.contains("the server can't sync it"), "{refusal}");
+
+    drop(database);
+    drop(connect(&path).unwrap());
+    assert!(!log_of(&path).exists());
+    let count = number(&connect(&path).unwrap(), "SELECT count(*) FROM entry");
+    assert_eq!(count.unwrap(), 2);
 }
 
 #[test]

@@ -5,11 +5,12 @@ use std::hash::RandomState;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use mles_common::io::file::with_suffix;
 use mles_sansio::Name;
 use rusqlite::Connection;
 
 use super::archive::Archive;
-use super::connection::{connect_to_locked, keep_log, sync_again};
+use super::connection::{connect_to_locked, keep_log};
 use super::flusher::Flusher;
 use super::lock::Lock;
 use super::open_log::OpenLog;
@@ -169,14 +170,24 @@ impl Database {
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
-    /// that is in its place now.
-    pub(crate) fn leave(self) {
-        // These fail if the disk is gone, and the log with it.
-        if self.has_failed_sync() {
-            let log = &self.flusher.log;
-            let _ = sync_again(&self.connection, &log.file, &log.path, &self.machine);
+    /// that is in its place now. A log that can't be copied safely gets another name instead.
+    pub(crate) fn leave(mut self) {
+        let _ = self.flusher.wait(); // The log records a failed sync.
+        let has_log = identity(self.log_path.metadata()) == self.log;
+        let may_copy = !(has_log && self.has_failed_sync());
+        let is_copied = may_copy && checkpoint(&self.connection, "TRUNCATE").is_ok();
+        if has_log && !is_copied {
+            let aside = with_suffix(&self.log_path, &format!(".{}", self.machine.unix()));
+            let place = match std::fs::rename(&self.log_path, &aside) {
+                Ok(()) => &aside,
+                Err(_) => &self.log_path,
+            };
+            tracing::warn!(
+                "--history-file: the latest messages of the former file are in '{}': give it that file's name with \
+                 '-wal' at the end, or delete it",
+                place.display()
+            );
         }
-        let _ = checkpoint(&self.connection, "TRUNCATE");
     }
 
     /// Bytes of the file, and of its write-ahead log.

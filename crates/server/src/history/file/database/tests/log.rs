@@ -113,6 +113,26 @@ fn after_a_failed_sync_a_command_needs_a_stopped_server_and_leaves_no_log() {
 }
 
 #[test]
+fn after_a_failed_sync_the_log_of_a_moved_file_is_set_aside() {
+    let folder = TestDir::new();
+    let database = after_failed_sync(&folder);
+    let (path, moved) = (database.path.clone(), folder.path().join("moved.db"));
+    std::fs::rename(&path, &moved).unwrap();
+    database.leave();
+    assert!(!log_of(&path).exists());
+
+    let mut files = folder
+        .path()
+        .read_dir()
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    let aside = files.find(|file| file.to_string_lossy().contains("-wal."));
+    std::fs::rename(aside.unwrap(), log_of(&moved)).unwrap();
+    let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
+    assert_eq!(count.unwrap(), 2);
+}
+
+#[test]
 fn frames_that_the_system_has_dropped_after_a_failed_sync_are_damage() {
     let folder = TestDir::new();
     let database = after_failed_sync(&folder);

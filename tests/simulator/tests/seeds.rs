@@ -67,6 +67,12 @@ fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
     simulate_one(1_799_548_876_242);
 }
 
+/// V4.4
+#[test]
+fn a_refill_leaves_room_for_the_replay_of_a_large_window() {
+    simulate_one(1_799_558_351_239);
+}
+
 /// V4.5
 #[test]
 fn an_invitation_during_a_salvage_reveals_nothing_after_a_wrong_clock() {

@@ -64,10 +64,14 @@ impl ArchiveState {
 }
 
 impl Channel {
-    /// Whether the archive of a kept channel may have messages for the window (V4.4).
+    /// Whether the archive of a kept channel may have messages for the window (V4.4). A window that takes most of
+    /// the budget has no room for them: they would end the replay of each joiner (L3.9).
     pub(crate) fn needs_refill(&self, config: &Config) -> bool {
         match self.ext.archive.refill {
-            Refill::Due => self.history.messages().count() < config.history_limit,
+            Refill::Due => {
+                self.history.messages().count() < config.history_limit
+                    && self.history.cost() <= config.history_bytes / 2
+            }
             Refill::Requested => true,
             Refill::Done => false,
         }

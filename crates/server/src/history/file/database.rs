@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::hash::RandomState;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -10,10 +11,10 @@ use mles_sansio::Name;
 use rusqlite::Connection;
 
 use super::archive::Archive;
-use super::connection::{connect_to_locked, keep_log};
+use super::connection::{connect_to_locked, keep_log, sync_again};
 use super::flusher::Flusher;
 use super::lock::Lock;
-use super::open_log::OpenLog;
+use super::open_log::{OpenLog, empty_log};
 use super::pool::Open;
 use super::purge::{self, Purge};
 use super::scrub::Scrub;
@@ -23,7 +24,7 @@ use super::tables::stamps;
 use super::trouble::Trouble;
 use super::{schema, wal};
 use crate::history::base::changes::Stored;
-use crate::history::base::location::{PENDING, directory_of, folder_of, identity, log_of};
+use crate::history::base::location::{PENDING, directory_of, folder_of, identity, log_of, target};
 use crate::history::base::platform::Machine;
 
 mod care;
@@ -173,10 +174,17 @@ impl Database {
     /// that is in its place now. A log that can't be copied safely gets another name instead.
     pub(crate) fn leave(mut self) {
         let _ = self.flusher.wait(); // The log records a failed sync.
-        let has_log = identity(self.log_path.metadata()) == self.log;
-        let may_copy = !(has_log && self.has_failed_sync());
-        let is_copied = may_copy && checkpoint(&self.connection, "TRUNCATE").is_ok();
-        if has_log && !is_copied {
+        let (log, connection) = (&self.flusher.log, &self.connection);
+        let mut may_copy = true;
+        if self.has_failed_sync() {
+            let _ = sync_again(connection, &log.file, &log.path, &self.machine);
+            // The pages of a deleted log would be lost otherwise.
+            may_copy = log.file.metadata().is_ok_and(|file| file.nlink() == 0);
+        }
+        let is_copied = may_copy && empty_log(connection, &log.path).is_ok();
+        if !is_copied && identity(self.log_path.metadata()) == self.log {
+            // The index describes this log.
+            let _ = std::fs::remove_file(with_suffix(&target(&self.path), "-shm"));
             let aside = with_suffix(&self.log_path, &format!(".{}", self.machine.unix()));
             let place = match std::fs::rename(&self.log_path, &aside) {
                 Ok(()) => &aside,

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use rustix::io::Errno;
 
 use super::*;
-use crate::history::base::location::{identity, log_of};
+use crate::history::base::location::{folder_of, identity, log_of};
 use crate::history::file::connection::{connect, connect_to_locked};
 use crate::history::file::wal;
 
@@ -130,6 +130,28 @@ fn after_a_failed_sync_the_log_of_a_moved_file_is_set_aside() {
     std::fs::rename(aside.unwrap(), log_of(&moved)).unwrap();
     let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
     assert_eq!(count.unwrap(), 2);
+}
+
+#[test]
+fn a_reader_of_a_moved_file_does_not_pass_its_log_to_the_next_file() {
+    let folder = TestDir::new();
+    let mut database = open_on(&folder, Arc::new(FlakyDisk::default()));
+    store_one(&mut database).unwrap();
+    let path = database.path.clone();
+    let reader = connect(&path).unwrap();
+    reader
+        .execute_batch("BEGIN; SELECT count(*) FROM entry")
+        .unwrap();
+    store_one(&mut database).unwrap();
+
+    std::fs::rename(&path, folder.path().join("moved.db")).unwrap();
+    database.connection.busy_timeout(Duration::ZERO).unwrap();
+    database.leave();
+    assert!(!log_of(&path).exists());
+    std::fs::remove_dir_all(folder_of(&path)).unwrap();
+    let mut next = open_on(&folder, Arc::new(FlakyDisk::default()));
+    assert!(next.was_empty);
+    store_one(&mut next).unwrap();
 }
 
 #[test]

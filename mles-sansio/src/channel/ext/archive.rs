@@ -64,13 +64,13 @@ impl ArchiveState {
 }
 
 impl Channel {
-    /// Whether the archive of a kept channel may have messages for the window (V4.4). A window that takes most of
-    /// the budget has no room for them: they would end the replay of each joiner (L3.9).
+    /// Whether the archive of a kept channel may have messages for the window (V4.4). The budget must have room for
+    /// them and for their replay, or they would end the replay of each joiner (L3.9).
     pub(crate) fn needs_refill(&self, config: &Config) -> bool {
         match self.ext.archive.refill {
             Refill::Due => {
                 self.history.messages().count() < config.history_limit
-                    && self.history.cost() <= config.history_bytes / 2
+                    && self.cost() + 2 * refill_bytes(config) <= config.history_bytes
             }
             Refill::Requested => true,
             Refill::Done => false,
@@ -124,11 +124,15 @@ impl Channel {
 /// A refilled window gets no larger message, except for the newest. In bytes.
 const REFILL_PAYLOAD_MAX: u64 = 16 << 10;
 
+/// A refill that exceeded the budget would evict itself, and end the session that waits for it.
+fn refill_bytes(config: &Config) -> u64 {
+    FETCH_BYTES.min(config.history_bytes / 8)
+}
+
 impl Fetch {
     /// Asks for the messages of an evicted window.
     pub(crate) fn ask_for_window(&mut self, config: &Config, expired_before: u64) {
-        // A refill that exceeded the budget would evict itself, and end the session that waits for it.
-        self.bytes = FETCH_BYTES.min(config.history_bytes / 8);
+        self.bytes = refill_bytes(config);
         self.expired_before = expired_before;
         (self.last, self.stubs) = (Some(config.history_limit as u64), Some(REFILL_PAYLOAD_MAX));
     }

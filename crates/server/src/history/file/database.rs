@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 use std::hash::RandomState;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -53,6 +52,8 @@ pub(crate) struct Database {
     /// Dropped after the connection.
     _lock: Lock,
     path: PathBuf,
+    /// Where the path led when the file was opened.
+    target: PathBuf,
     log_path: PathBuf,
     /// Device and number of the file, and of the write-ahead log.
     file: Option<(u64, u64)>,
@@ -144,6 +145,7 @@ impl Database {
             file,
             _lock: lock,
             path: path.to_owned(),
+            target: target(path),
             log_path: log_of(path),
             log: identity(log_of(path).metadata()),
             channels: HashMap::new(),
@@ -175,16 +177,14 @@ impl Database {
     pub(crate) fn leave(mut self) {
         let _ = self.flusher.wait(); // The log records a failed sync.
         let (log, connection) = (&self.flusher.log, &self.connection);
-        let mut may_copy = true;
-        if self.has_failed_sync() {
-            let _ = sync_again(connection, &log.file, &log.path, &self.machine);
-            // The pages of a deleted log would be lost otherwise.
-            may_copy = log.file.metadata().is_ok_and(|file| file.nlink() == 0);
-        }
-        let is_copied = may_copy && empty_log(connection, &log.path).is_ok();
-        if !is_copied && identity(self.log_path.metadata()) == self.log {
+        let restore = || sync_again(connection, &log.file, &log.path, &self.machine);
+        let is_sound = !self.has_failed_sync() || restore().and(self.verify_log()).is_ok();
+        let is_copied = is_sound && empty_log(connection, &log.path).is_ok();
+        let is_left_behind = identity(self.log_path.metadata()) == self.log
+            && identity(self.target.metadata()) != self.file;
+        if !is_copied && is_left_behind {
             // The index describes this log.
-            let _ = std::fs::remove_file(with_suffix(&target(&self.path), "-shm"));
+            let _ = std::fs::remove_file(with_suffix(&self.target, "-shm"));
             let aside = with_suffix(&self.log_path, &format!(".{}", self.machine.unix()));
             let place = match std::fs::rename(&self.log_path, &aside) {
                 Ok(()) => &aside,

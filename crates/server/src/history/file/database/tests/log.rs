@@ -113,21 +113,13 @@ fn after_a_failed_sync_a_command_needs_a_stopped_server_and_leaves_no_log() {
 }
 
 #[test]
-fn after_a_failed_sync_the_log_of_a_moved_file_is_set_aside() {
+fn after_a_failed_sync_a_moved_file_gets_its_log() {
     let folder = TestDir::new();
     let database = after_failed_sync(&folder);
     let (path, moved) = (database.path.clone(), folder.path().join("moved.db"));
     std::fs::rename(&path, &moved).unwrap();
     database.leave();
-    assert!(!log_of(&path).exists());
 
-    let mut files = folder
-        .path()
-        .read_dir()
-        .unwrap()
-        .map(|it| it.unwrap().path());
-    let aside = files.find(|file| file.to_string_lossy().contains("-wal."));
-    std::fs::rename(aside.unwrap(), log_of(&moved)).unwrap();
     let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
     assert_eq!(count.unwrap(), 2);
 }
@@ -144,7 +136,8 @@ fn a_reader_of_a_moved_file_does_not_pass_its_log_to_the_next_file() {
         .unwrap();
     store_one(&mut database).unwrap();
 
-    std::fs::rename(&path, folder.path().join("moved.db")).unwrap();
+    let moved = folder.path().join("moved.db");
+    std::fs::rename(&path, &moved).unwrap();
     database.connection.busy_timeout(Duration::ZERO).unwrap();
     database.leave();
     assert!(!log_of(&path).exists());
@@ -152,6 +145,17 @@ fn a_reader_of_a_moved_file_does_not_pass_its_log_to_the_next_file() {
     let mut next = open_on(&folder, Arc::new(FlakyDisk::default()));
     assert!(next.was_empty);
     store_one(&mut next).unwrap();
+
+    drop(reader);
+    let mut files = folder
+        .path()
+        .read_dir()
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    let aside = files.find(|file| file.to_string_lossy().contains("-wal."));
+    std::fs::rename(aside.unwrap(), log_of(&moved)).unwrap();
+    let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
+    assert_eq!(count.unwrap(), 2);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use mles_sansio::history::{Progress, Retention};
 use serde_json::json;
 
 use super::deletion::{notified, subscribe};
-use super::harness::{A, HOUR, SECOND, Server, caller, config, record, rule};
+use super::harness::{A, HOUR, SECOND, Server, caller, config, erase, record, rule};
 use crate::common::{START, lost, text_of};
 
 /// The texts and the number of losses that the holder of a key sees over HTTP.
@@ -71,8 +71,11 @@ fn a_window_is_refilled_again_only_after_an_eviction() {
     server.join(json!({}));
     server.join(json!({}));
     assert_eq!(server.fetches(), (0, 1));
-    for _ in 0..5 {
-        server.post(&"x".repeat(500));
+    let posted = [(); 5].map(|()| server.post(&"x".repeat(500)).remove(0));
+    server.join(json!({}));
+    assert_eq!(server.fetches(), (0, 1), "the window leaves no room");
+    for record in &posted[2..] {
+        server.step(erase(record));
     }
     server.join(json!({}));
     assert_eq!(server.fetches(), (0, 2));

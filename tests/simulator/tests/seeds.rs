@@ -67,6 +67,12 @@ fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
     simulate_one(1_799_548_876_242);
 }
 
+/// V4.5, V7.6
+#[test]
+fn a_guest_does_not_get_an_earlier_message_that_its_sender_repeats() {
+    simulate_one(1_799_561_150_669);
+}
+
 /// V4.4
 #[test]
 fn a_refill_leaves_room_for_the_replay_of_a_large_window() {

@@ -44,7 +44,9 @@ impl Ledger<'_> {
         let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
             || copy.position > EPOCH + began + skew + MILLISECOND
                 && !self.may_lie_before(copy, (reader.first_server, began));
-        if setup.key == Key::Guest && !self.is_for_guest(copy) {
+        if setup.key == Key::Guest
+            && !self.is_for_guest(self.first_archived(setup.server, message, copy))
+        {
             return false;
         }
         // Any other selection by date affects only a replay, and only its start.
@@ -68,6 +70,27 @@ impl Ledger<'_> {
             Kind::Pages => self.is_on_pages(reader, message, copy, proven_at.is_some()),
             Kind::SendOnly | Kind::Export => false,
         }
+    }
+
+    /// The copy whose date counts (V7.6). If a fault may have destroyed an earlier copy, the file shows whether it has.
+    fn first_archived<'a>(
+        &self,
+        server: usize,
+        message: &'a Message,
+        copy: &'a Accepted,
+    ) -> &'a Accepted {
+        let archive = self.final_archives.get(server);
+        let archive = archive.and_then(|channels| channels.get(message.channel));
+        let arrival = |copy: &Accepted| {
+            let receipts = copy.receipts.iter().filter(|it| it.server == server);
+            receipts.map(|receipt| receipt.order).min()
+        };
+        let earlier = message.copies.iter().filter(|other| {
+            arrival(other).is_some()
+                && arrival(other) < arrival(copy)
+                && archive.is_some_and(|archive| archive.rows.contains_key(&other.id))
+        });
+        earlier.min_by_key(|other| arrival(other)).unwrap_or(copy)
     }
 
     /// When the reader passed the place of a message. It got a later message of that origin then, or it had been

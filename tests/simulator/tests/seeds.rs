@@ -69,8 +69,9 @@ fn a_full_disk_and_a_power_cut_after_a_failed_sync_damage_no_file() {
 
 /// V4.5, V7.6
 #[test]
-fn a_guest_does_not_get_an_earlier_message_that_its_sender_repeats() {
+fn a_later_reader_does_not_get_a_message_that_its_sender_repeats() {
     simulate_one(1_799_561_150_669);
+    simulate_one(1_799_563_632_225);
 }
 
 /// V4.4

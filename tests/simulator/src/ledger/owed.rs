@@ -26,8 +26,9 @@ impl Ledger<'_> {
             .iter()
             .all(|receipt| receipt.is_forgotten_at(passed_at))
             && !(setup.kind == Kind::Pages && self.has_survived(reader, copy));
+        let first = self.first_archived(setup.server, message, copy);
         if is_forgotten
-            || reader.starts_after(copy)
+            || reader.starts_after(first)
             || message.deleted_at.is_some_and(|at| at <= passed_at)
         {
             return false;
@@ -44,9 +45,7 @@ impl Ledger<'_> {
         let is_after_start = !matches!(setup.kind, Kind::Usual | Kind::Newest)
             || copy.position > EPOCH + began + skew + MILLISECOND
                 && !self.may_lie_before(copy, (reader.first_server, began));
-        if setup.key == Key::Guest
-            && !self.is_for_guest(self.first_archived(setup.server, message, copy))
-        {
+        if setup.key == Key::Guest && !self.is_for_guest(first) {
             return false;
         }
         // Any other selection by date affects only a replay, and only its start.
@@ -72,7 +71,8 @@ impl Ledger<'_> {
         }
     }
 
-    /// The copy whose date counts (V7.6). If a fault may have destroyed an earlier copy, the file shows whether it has.
+    /// The copy whose date counts (V7.6). An earlier copy counts only if the file has it, because a fault may have
+    /// destroyed it, or the archive may have refused it.
     fn first_archived<'a>(
         &self,
         server: usize,
@@ -82,12 +82,15 @@ impl Ledger<'_> {
         let archive = self.final_archives.get(server);
         let archive = archive.and_then(|channels| channels.get(message.channel));
         let arrival = |copy: &Accepted| {
-            let receipts = copy.receipts.iter().filter(|it| it.server == server);
-            receipts.map(|receipt| receipt.order).min()
+            let all = copy.receipts.iter().chain(&copy.supplies);
+            let here = all.filter(|it| it.server == server);
+            // A copy that arrives again after a fault was destroyed.
+            let first = here.min_by_key(|it| (it.is_forgotten(), it.order));
+            first.map(|receipt| receipt.order)
         };
         let earlier = message.copies.iter().filter(|other| {
             arrival(other).is_some()
-                && arrival(other) < arrival(copy)
+                && arrival(other) <= arrival(copy)
                 && archive.is_some_and(|archive| archive.rows.contains_key(&other.id))
         });
         earlier.min_by_key(|other| arrival(other)).unwrap_or(copy)

@@ -177,12 +177,17 @@ impl Database {
     pub(crate) fn leave(mut self) {
         let _ = self.flusher.wait(); // The log records a failed sync.
         let (log, connection) = (&self.flusher.log, &self.connection);
-        let restore = || sync_again(connection, &log.file, &log.path, &self.machine);
-        let is_sound = !self.has_failed_sync() || restore().and(self.verify_log()).is_ok();
-        let is_copied = is_sound && empty_log(connection, &log.path).is_ok();
-        let is_left_behind = identity(self.log_path.metadata()) == self.log
-            && identity(self.target.metadata()) != self.file;
-        if !is_copied && is_left_behind {
+        if self.has_failed_sync() {
+            let _ = sync_again(connection, &log.file, &log.path, &self.machine);
+        }
+        let is_left_behind = || {
+            identity(self.log_path.metadata()) == self.log
+                && identity(self.target.metadata()) != self.file
+        };
+        // After a failed sync, a copy can omit pages, so it is the last resort.
+        let may_copy = !(self.has_failed_sync() && is_left_behind());
+        let is_copied = may_copy && empty_log(connection, &log.path).is_ok();
+        if !is_copied && is_left_behind() {
             // The index describes this log.
             let _ = std::fs::remove_file(with_suffix(&self.target, "-shm"));
             let aside = with_suffix(&self.log_path, &format!(".{}", self.machine.unix()));

@@ -112,14 +112,26 @@ fn after_a_failed_sync_a_command_needs_a_stopped_server_and_leaves_no_log() {
     assert_eq!(count.unwrap(), 2);
 }
 
+/// Follows the warning about a log that was set aside.
+fn return_log(folder: &TestDir, moved: &Path) {
+    let mut files = folder
+        .path()
+        .read_dir()
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    let aside = files.find(|file| file.to_string_lossy().contains("-wal."));
+    std::fs::rename(aside.unwrap(), log_of(moved)).unwrap();
+}
+
 #[test]
-fn after_a_failed_sync_a_moved_file_gets_its_log() {
+fn after_a_failed_sync_the_log_of_a_moved_file_is_set_aside() {
     let folder = TestDir::new();
     let database = after_failed_sync(&folder);
     let (path, moved) = (database.path.clone(), folder.path().join("moved.db"));
     std::fs::rename(&path, &moved).unwrap();
     database.leave();
 
+    return_log(&folder, &moved);
     let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
     assert_eq!(count.unwrap(), 2);
 }
@@ -147,13 +159,7 @@ fn a_reader_of_a_moved_file_does_not_pass_its_log_to_the_next_file() {
     store_one(&mut next).unwrap();
 
     drop(reader);
-    let mut files = folder
-        .path()
-        .read_dir()
-        .unwrap()
-        .map(|it| it.unwrap().path());
-    let aside = files.find(|file| file.to_string_lossy().contains("-wal."));
-    std::fs::rename(aside.unwrap(), log_of(&moved)).unwrap();
+    return_log(&folder, &moved);
     let count = number(&connect(&moved).unwrap(), "SELECT count(*) FROM entry");
     assert_eq!(count.unwrap(), 2);
 }

@@ -74,6 +74,12 @@ fn a_later_reader_does_not_get_a_message_that_its_sender_repeats() {
     simulate_one(1_799_563_632_225);
 }
 
+/// V4.5
+#[test]
+fn a_salvaged_file_still_hides_earlier_dates_after_a_wrong_clock() {
+    simulate_one(1_799_566_327_119);
+}
+
 /// V4.4
 #[test]
 fn a_refill_leaves_room_for_the_replay_of_a_large_window() {

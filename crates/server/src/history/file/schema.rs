@@ -126,9 +126,11 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
         let value = connection.query_row(select, [], |row| Ok(row.get(0).ok()));
         Ok(value.optional()?.flatten())
     };
-    // A salvage may have lost one of the two tables.
-    let done =
-        "SELECT value FROM guard WHERE name = 'upgraded' UNION ALL SELECT micros FROM running";
+    // A salvage may have lost both tables. Only this format has dates apart from positions, and a second conversion
+    // would make keys ignore those dates.
+    let done = "SELECT value FROM guard WHERE name = 'upgraded' UNION ALL SELECT micros FROM running \
+        UNION ALL SELECT date FROM entry WHERE date NOT NULL \
+        UNION ALL SELECT date FROM archived WHERE date NOT NULL";
     if time(done)?.is_none() {
         let highest_below =
             |end: i64| connection.query_row(HIGHEST, [end], |row| row.get::<_, i64>(0));

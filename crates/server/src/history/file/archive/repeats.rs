@@ -13,8 +13,10 @@ use crate::history::file::trouble::Trouble;
 /// The first copy is searched among this many messages before a repeat, and as many after it.
 const SEARCHED: i64 = 10_000;
 
+/// With a damaged index, a message can get a second row, and then looks like a repeat of itself.
 const HAS_FIRST: &str = "EXISTS (SELECT 1 FROM archived \
-    WHERE channel = repeat.channel AND server = repeat.first_server AND seq = repeat.first_seq)";
+    WHERE channel = repeat.channel AND server = repeat.first_server AND seq = repeat.first_seq \
+    AND (server, seq) != (repeat.server, repeat.seq))";
 
 /// The numbered messages of other servers than `?2`, among the `?4` messages on each side of the date `?3`.
 const NEARBY: &str = "SELECT id, sent, server, seq FROM archived WHERE sent NOT NULL AND id IN (\

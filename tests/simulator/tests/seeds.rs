@@ -80,6 +80,18 @@ fn a_salvaged_file_still_hides_earlier_dates_after_a_wrong_clock() {
     simulate_one(1_799_566_327_119);
 }
 
+/// V7.6
+#[test]
+fn a_damaged_index_makes_no_message_a_repeat_of_itself() {
+    simulate_one(1_799_566_327_419);
+}
+
+/// V5.3
+#[test]
+fn a_loss_that_two_peers_report_reaches_both() {
+    simulate_one(1_799_566_329_022);
+}
+
 /// V4.4
 #[test]
 fn a_refill_leaves_room_for_the_replay_of_a_large_window() {

@@ -88,7 +88,7 @@ impl Links {
         }
     }
 
-    /// Records a peer's loss, unless the node has the message. If a later loss is known, only passes it on.
+    /// Records a peer's loss, unless the node has the message. If it or a later loss is known, only passes it on.
     pub(super) fn handle_loss(&mut self, cx: &Context, conn: ConnId, mut loss: Loss) -> Option<()> {
         let group = cx.channels.id(&loss.channel)?;
         self.channel_mut(conn, group)
@@ -99,7 +99,7 @@ impl Links {
         // This is decided before the next message is accepted, which may become a newer loss itself.
         let mut known = channel.history.ext.losses.own();
         let known = known.find(|it| it.origin == loss.origin).map(|it| it.seq);
-        if is_accepted || known == Some(loss.seq) {
+        if is_accepted {
             return None;
         }
         // V5.3: F1.6 holds back only the messages that are far ahead, and not their losses.
@@ -108,8 +108,8 @@ impl Links {
         }
         let previous = channel.versions.latest_ts(loss.origin);
         loss.ts = loss.ts.max(previous.unwrap_or(0));
-        if known > Some(loss.seq) {
-            // The peer that has reported the later loss drops it if that message arrives after all.
+        if known >= Some(loss.seq) {
+            // The peer that has reported the known loss drops it if that message arrives after all.
             let mark = Mark::of(&loss, Noticed::Earlier);
             self.report_loss(cx, group, Some(conn), mark);
         } else {

@@ -185,7 +185,7 @@ impl Database {
                 && identity(self.target.metadata()) != self.file
         };
         // After a failed sync, a copy can omit pages, so it is the last resort.
-        let may_copy = !(self.has_failed_sync() && is_left_behind());
+        let may_copy = !self.has_failed_sync() || !is_left_behind() && self.verify_log().is_ok();
         let is_copied = may_copy && empty_log(connection, &log.path).is_ok();
         if !is_copied && is_left_behind() {
             // The index describes this log.

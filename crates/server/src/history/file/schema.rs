@@ -126,11 +126,9 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
         let value = connection.query_row(select, [], |row| Ok(row.get(0).ok()));
         Ok(value.optional()?.flatten())
     };
-    // A salvage may have lost both tables. Only this format has dates apart from positions, and a second conversion
-    // would make keys ignore those dates.
-    let done = "SELECT value FROM guard WHERE name = 'upgraded' UNION ALL SELECT micros FROM running \
-        UNION ALL SELECT date FROM entry WHERE date NOT NULL \
-        UNION ALL SELECT date FROM archived WHERE date NOT NULL";
+    // A salvage may have lost one of the two tables.
+    let done =
+        "SELECT value FROM guard WHERE name = 'upgraded' UNION ALL SELECT micros FROM running";
     if time(done)?.is_none() {
         let highest_below =
             |end: i64| connection.query_row(HIGHEST, [end], |row| row.get::<_, i64>(0));
@@ -158,9 +156,16 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
         let plausible = time("SELECT value FROM guard WHERE name = 'clock'")?.or(trusted);
         note_ages(connection, plausible.unwrap_or(highest).min(now))?;
 
-        // `mles invite --from now` has rounded up. A higher entry shows that a version before 0.4.0 has run last.
+        // Only this format has dates apart from positions. Keys must heed them, even if a salvage has lost both tables.
+        let dated = "SELECT date FROM entry WHERE date NOT NULL \
+            UNION ALL SELECT date FROM archived WHERE date NOT NULL";
+        let upgraded = match time(dated)? {
+            Some(_) => 0,
+            None => highest + SECOND, // `mles invite --from now` has rounded up.
+        };
+        // A higher entry shows that a version before 0.4.0 has run last.
         connection.execute_batch(&format!(
-            "INSERT INTO guard VALUES ('upgraded', {highest} + {SECOND});
+            "INSERT INTO guard VALUES ('upgraded', {upgraded});
              DELETE FROM guard WHERE name IN ('clock', 'seen');
              UPDATE arrival SET last_entry = NULL WHERE last_entry < (SELECT max(id) FROM entry)"
         ))?;

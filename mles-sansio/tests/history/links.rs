@@ -131,7 +131,18 @@ fn a_reported_loss_is_recorded_and_passed_on() {
     );
     assert_eq!(server.store.holes, [loss]);
     assert_eq!(server.take(from.conn), "");
-    assert_eq!(server.take(to.conn), "lost(2) a1");
+    assert_eq!(server.take(to.conn), "lost(2) lost(2) a1");
+}
+
+#[test]
+fn a_known_loss_reaches_the_peer_that_has_reported_it_first() {
+    // V5.3
+    let mut server = Server::kept(9);
+    let (first, second) = (server.joined_link(B), server.joined_link(C));
+    server.report_lost(first, &record(A, 3, 3));
+    server.report_lost(second, &record(A, 3, 3));
+    assert_eq!(server.take(first.conn), "lost(3)");
+    assert_eq!(holes(&server), [3]);
 }
 
 #[test]

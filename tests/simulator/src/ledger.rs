@@ -164,8 +164,6 @@ struct Accepted {
     date: u64,
     /// The first receipt is that of the server that has accepted it.
     receipts: Vec<Receipt>,
-    /// The same for arrivals that bypass the window, as those of repair do.
-    supplies: Vec<Receipt>,
     deleted: Option<Deleted>,
 }
 
@@ -300,7 +298,6 @@ impl<'a> Ledger<'a> {
             position,
             date,
             receipts: vec![receipt],
-            supplies: Vec::new(),
             deleted: None,
         });
         copies.len() > 1
@@ -318,14 +315,6 @@ impl<'a> Ledger<'a> {
             .iter_mut()
             .find(|copy| copy.id == id);
         copy.expect("a message keeps its id").receipts.push(receipt);
-    }
-
-    /// A message has arrived over a link, but has not entered the window.
-    pub(crate) fn supply(&mut self, message: usize, id: Id, receipt: Receipt) {
-        let mut copies = self.messages[message].copies.iter_mut();
-        if let Some(copy) = copies.find(|copy| copy.id == id) {
-            copy.supplies.push(receipt);
-        }
     }
 
     /// A sender has ended without a warning, which is a promise unless a server without an archive has confirmed the message.

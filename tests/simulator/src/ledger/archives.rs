@@ -19,6 +19,8 @@ pub(crate) struct Archive {
 pub(crate) struct Row {
     pub(crate) position: u64,
     pub(crate) has_payload: bool,
+    /// It rises in the order in which the file has got its rows.
+    pub(crate) arrival: u64,
 }
 
 impl Ledger<'_> {

@@ -71,8 +71,8 @@ impl Ledger<'_> {
         }
     }
 
-    /// The copy whose date counts (V7.6). An earlier copy counts only if the file has it, because a fault may have
-    /// destroyed it, or the archive may have refused it.
+    /// The copy whose date counts (V7.6). Only the file shows which copy came first, because a fault may have destroyed
+    /// an earlier arrival, or the archive may have refused it.
     fn first_archived<'a>(
         &self,
         server: usize,
@@ -81,18 +81,9 @@ impl Ledger<'_> {
     ) -> &'a Accepted {
         let archive = self.final_archives.get(server);
         let archive = archive.and_then(|channels| channels.get(message.channel));
-        let arrival = |copy: &Accepted| {
-            let all = copy.receipts.iter().chain(&copy.supplies);
-            let here = all.filter(|it| it.server == server);
-            // A copy that arrives again after a fault was destroyed.
-            let first = here.min_by_key(|it| (it.is_forgotten(), it.order));
-            first.map(|receipt| receipt.order)
-        };
-        let earlier = message.copies.iter().filter(|other| {
-            arrival(other).is_some()
-                && arrival(other) <= arrival(copy)
-                && archive.is_some_and(|archive| archive.rows.contains_key(&other.id))
-        });
+        let arrival = |copy: &Accepted| Some(archive?.rows.get(&copy.id)?.arrival);
+        let earlier = (message.copies.iter())
+            .filter(|other| arrival(other).is_some() && arrival(other) < arrival(copy));
         earlier.min_by_key(|other| arrival(other)).unwrap_or(copy)
     }
 

@@ -94,8 +94,8 @@ impl World<'_> {
             OpenFlags::SQLITE_OPEN_READ_ONLY,
         )?;
         let mut select = file.prepare(
-            "SELECT server, seq, ts, size IS NULL OR has_file IS 1, NULL FROM archived JOIN kept ON kept.id = channel WHERE name = ?1 \
-             UNION ALL SELECT server, seq, ts, 0, kind FROM hole WHERE channel IN (0, (SELECT id FROM kept WHERE name = ?1))",
+            "SELECT server, seq, ts, size IS NULL OR has_file IS 1, NULL, archived.id FROM archived JOIN kept ON kept.id = channel WHERE name = ?1 \
+             UNION ALL SELECT server, seq, ts, 0, kind, 0 FROM hole WHERE channel IN (0, (SELECT id FROM kept WHERE name = ?1))",
         )?;
         for (archive, name) in channels.iter_mut().zip(CHANNELS) {
             let mut rows = select.query([name])?;
@@ -110,6 +110,7 @@ impl World<'_> {
                             Row {
                                 position: number(2)?,
                                 has_payload: row.get(3)?,
+                                arrival: number(5)?,
                             },
                         )
                     }

@@ -407,8 +407,6 @@ impl World<'_> {
                 let id = label.and_then(|label| Id::of_label(&label.payload));
                 self.ledger
                     .receive(message, id.expect("a label precedes a message"), receipt);
-            } else if let Some(id) = label.and_then(|label| Id::of_label(&label.payload)) {
-                self.ledger.supply(message, id, receipt);
             }
         }
         self.settle(index);

@@ -173,8 +173,9 @@ impl Database {
     }
 
     /// Closes a file that was moved, after emptying its write-ahead log: SQLite would take that for the log of the file
-    /// that is in its place now. A log that can't be copied safely gets another name instead.
-    pub(crate) fn leave(mut self) {
+    /// that is in its place now. A log that can't be copied safely gets another name instead. Returns whether the
+    /// file has got everything from its log.
+    pub(crate) fn leave(mut self) -> bool {
         let _ = self.flusher.wait(); // The log records a failed sync.
         let (log, connection) = (&self.flusher.log, &self.connection);
         if self.has_failed_sync() {
@@ -201,6 +202,7 @@ impl Database {
                 place.display()
             );
         }
+        is_copied
     }
 
     /// Bytes of the file, and of its write-ahead log.

@@ -46,7 +46,7 @@ impl Writer {
 
     /// Closes a file that was moved. It may have changed when it returns.
     pub(super) fn leave(&mut self, moved: Database) {
-        moved.leave();
+        self.care.has_unknown_loss |= !moved.leave();
         self.known_file = None;
     }
 

@@ -183,6 +183,25 @@ fn frames_that_the_system_has_dropped_after_a_failed_sync_are_damage() {
 }
 
 #[test]
+fn a_deleted_log_is_copied_unless_it_lacks_frames() {
+    for lacks_frame in [false, true] {
+        let folder = TestDir::new();
+        let database = after_failed_sync(&folder);
+        let path = database.path.clone();
+        if lacks_frame {
+            let last_frame = 32 + (database.flusher.frames().unwrap() as u64 - 1) * 1048;
+            let log = &database.flusher.log.file;
+            log.write_all_at(&[0; 1048], last_frame).unwrap();
+        }
+        std::fs::remove_file(log_of(&path)).unwrap();
+
+        assert_eq!(database.leave(), !lacks_frame);
+        let count = number(&connect(&path).unwrap(), "SELECT count(*) FROM entry");
+        assert_eq!(count.is_ok_and(|count| count == 2), !lacks_frame);
+    }
+}
+
+#[test]
 fn small_commits_rarely_change_the_length_of_an_emptied_log() {
     let folder = TestDir::new();
     let mut database = open_on(&folder, Arc::new(FlakyDisk::default()));

@@ -139,6 +139,11 @@ impl Replacement {
         target.execute_batch("BEGIN")?;
         schema::create(&target)?;
         let damage = source.copy_to(&target)?;
+        if damage.contains_key("doubted") && schema::doubt_earlier_positions(&target)? {
+            tracing::warn!(
+                "--history-file: the record of wrong clocks was unreadable, so a key with from= or after= may get fewer old messages"
+            );
+        }
         schema::convert(&target, now)?;
         let has_archive = has_archive(&target)? || self.folder.exists();
         // Rows that the damage has hidden may have counted as skipped numbers.

@@ -153,15 +153,15 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
             [highest + 1, LATEST],
         )?;
 
-        let plausible = time("SELECT value FROM guard WHERE name = 'clock'")?.or(trusted);
-        note_ages(connection, plausible.unwrap_or(highest).min(now))?;
-
         // Only this format has dates apart from positions. Keys must heed them, even if a salvage has lost both tables.
         let dated = "SELECT date FROM entry WHERE date NOT NULL \
             UNION ALL SELECT date FROM archived WHERE date NOT NULL";
-        let upgraded = match time(dated)? {
-            Some(_) => 0,
-            None => highest + SECOND, // `mles invite --from now` has rounded up.
+        let upgraded = if time(dated)?.is_some() {
+            0
+        } else {
+            let plausible = time("SELECT value FROM guard WHERE name = 'clock'")?.or(trusted);
+            note_ages(connection, plausible.unwrap_or(highest).min(now))?;
+            highest + SECOND // `mles invite --from now` has rounded up.
         };
         // A higher entry shows that a version before 0.4.0 has run last.
         connection.execute_batch(&format!(
@@ -171,6 +171,17 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
         ))?;
     }
     Ok(connection.execute_batch("DROP TABLE clock")?)
+}
+
+/// Replaces a lost row of `doubted` by all positions that an earlier version may have given. Returns whether there are any.
+pub(super) fn doubt_earlier_positions(connection: &Connection) -> Result<bool, Trouble> {
+    // A file that was empty at its migration has the value `SECOND`.
+    let insert = format!(
+        "INSERT OR IGNORE INTO doubted SELECT 1, 0, ifnull(upgraded, ({HIGHEST}) + 1) \
+         FROM (SELECT max(value) AS upgraded FROM guard WHERE name = 'upgraded' AND value > 0) \
+         WHERE upgraded IS NOT {SECOND}"
+    );
+    Ok(connection.execute(&insert, [LATEST])? > 0)
 }
 
 const HIGHEST: &str = "SELECT ifnull(max(ts), 0) FROM (SELECT max(ts) AS ts FROM entry WHERE ts < ?1 \

@@ -179,6 +179,35 @@ fn a_message_with_a_payload_file_names_a_deferred_channel() {
 }
 
 #[test]
+fn lost_doubts_cover_every_position_that_an_earlier_version_may_have_given() {
+    // The highest position is 2000.
+    for (upgraded, roots, until) in [
+        (1_000_000, &["doubted"][..], 0), // The file was empty at its migration.
+        (1_001_500, &["doubted"], 1_001_500),
+        (1_001_500, &["doubted", "guard"], 2001),
+        (0, &["doubted"], 2001),
+    ] {
+        let file = Fixture::new();
+        file.execute(&format!(
+            "UPDATE guard SET value = {upgraded} WHERE name = 'upgraded'"
+        ));
+        file.destroy_roots(roots);
+        file.salvage();
+        let doubted = "SELECT ifnull(max(until), 0) FROM doubted WHERE since = 0";
+        assert_eq!(file.number(doubted), until, "{upgraded}, {roots:?}");
+    }
+}
+
+#[test]
+fn the_positions_of_a_file_with_dates_do_not_count_as_running_time() {
+    let file = Fixture::new();
+    file.execute("UPDATE archived SET date = 5, checksum = NULL WHERE seq = 1");
+    file.destroy_roots(&["guard", "running"]);
+    file.salvage();
+    assert_eq!(file.number("SELECT ifnull(max(micros), 0) FROM running"), 0);
+}
+
+#[test]
 fn a_repeated_row_id_costs_no_message_and_hides_no_loss() {
     let file = Fixture::new();
     file.alter("<997>");

@@ -61,12 +61,8 @@ pub(super) fn run(command: InviteCommand) -> Result<ExitCode, String> {
     lines.extend(command.link_notes);
     // The first key has its own note, about a restart.
     lines.extend(refusal.filter(|_| !before.is_empty()));
-    let number = list.lines.last().map_or(0, |(number, _)| *number);
-    for warning in list.warnings(file) {
-        if warning.contains(&format!(", line {number}: ")) {
-            lines.push(format!("warning: {warning}"));
-        }
-    }
+    let warnings = list.warnings_of_last_line(file);
+    lines.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
     show_notes(
         &invitation,
         &line.0,

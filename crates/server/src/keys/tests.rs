@@ -220,6 +220,20 @@ fn a_comment_never_hides_the_lines_after_it() {
 }
 
 #[test]
+fn the_warnings_of_other_lines_do_not_displace_that_of_the_last_line() {
+    let short_keys = String::from_iter((10..50).map(|n| format!("user{n} key{n} read x\n")));
+    let text = short_keys
+        + "a p3vu7kq2fd5ysm6hxoa4rjwzbe read x name=Alice\n\
+           b q3vu7kq2fd5ysm6hxoa4rjwzbf read x name=alice\n";
+    let list = KeyList::parse(text.as_bytes(), None).unwrap();
+    let warnings = list.warnings_of_last_line(&NamedFile::new("--keys", "k"));
+    assert!(
+        matches!(&warnings[..], [only] if only.contains("line 42: the name looks the same as the name in line 41")),
+        "{warnings:?}"
+    );
+}
+
+#[test]
 fn warnings() {
     let of = |text: &str| {
         let list = KeyList::parse(text.as_bytes(), Key::new(b"the-shared-key").as_ref());

@@ -82,8 +82,15 @@ impl Ledger<'_> {
         let archive = self.final_archives.get(server);
         let archive = archive.and_then(|channels| channels.get(message.channel));
         let arrival = |copy: &Accepted| Some(archive?.rows.get(&copy.id)?.arrival);
-        let earlier = (message.copies.iter())
-            .filter(|other| arrival(other).is_some() && arrival(other) < arrival(copy));
+        // Without faults and limits, the file has no reason to change the order of two receipts.
+        let receipt = |copy: &Accepted| {
+            let first = copy.receipts.iter().find(|it| it.server == server)?;
+            self.is_calm_until(Time::MAX).then_some(first.order)
+        };
+        let earlier = message.copies.iter().filter(|other| {
+            let is_later = receipt(copy).is_some() && receipt(copy) < receipt(other);
+            arrival(other).is_some() && arrival(other) < arrival(copy) && !is_later
+        });
         earlier.min_by_key(|other| arrival(other)).unwrap_or(copy)
     }
 

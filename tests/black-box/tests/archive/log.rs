@@ -1,9 +1,12 @@
-//! Damage to the write-ahead log of a server that was killed.
+//! A damaged or deleted write-ahead log.
 
 use super::backups::history;
 use super::*;
 
-black_box::shared!(messages_after_a_bad_sector_are_salvaged);
+black_box::shared!(
+    messages_after_a_bad_sector_are_salvaged,
+    a_deleted_log_that_cannot_be_copied_causes_a_gap_notice,
+);
 
 /// The sample's log is synced, and contains "order 0" to "order 5".
 fn messages_after_a_bad_sector_are_salvaged(binary: &Binary) {
@@ -38,4 +41,29 @@ fn messages_after_a_bad_sector_are_salvaged(binary: &Binary) {
     let orders = Vec::from_iter((0..7).map(|number| format!("order {number}")));
     assert_eq!(column(&served, "payload"), orders);
     assert!(served.iter().any(|line| line["gap"] == true));
+
+    // The sample has no table for wrong clocks, so the salvage has not lost one.
+    let file = rusqlite::Connection::open(&site.file).unwrap();
+    let mut doubted = file.prepare("SELECT * FROM doubted").unwrap();
+    assert!(!doubted.exists([]).unwrap());
+}
+
+fn a_deleted_log_that_cannot_be_copied_causes_a_gap_notice(binary: &Binary) {
+    let site = Site::new(binary);
+    let server = site.start("--keep forever");
+    post(&server, ALICE, "orders", "order 0");
+    // The file can't get later pages while a program reads its earlier state.
+    let reader = rusqlite::Connection::open(&site.file).unwrap();
+    reader
+        .execute_batch("BEGIN; CREATE TEMP TABLE seen AS SELECT id FROM archived")
+        .unwrap();
+    post(&server, ALICE, "orders", "order 1");
+
+    fs::remove_file(site.folder.path().join("history.db-wal")).unwrap();
+    upload(&server, "orders", b"order 2");
+    until("the server has closed the file", || {
+        ask(&server, ALICE, "GET orders/messages?before=now").status == 503
+    });
+    drop(reader);
+    server.wait_for_warning(&["the archive lacks some messages", "gap notice"]);
 }

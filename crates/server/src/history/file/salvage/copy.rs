@@ -17,7 +17,8 @@ pub(super) struct Source<'a> {
     /// The root page of each table and index.
     roots: BTreeMap<String, u32>,
     definitions: Vec<String>,
-    pub(super) has_whole_schema: bool,
+    /// Whether all records of the schema are readable. A damaged log may have had further ones.
+    is_schema_readable: bool,
     /// Whether archived messages have got new row ids, so that an id no longer identifies a row.
     pub(super) has_new_ids: bool,
 }
@@ -50,12 +51,12 @@ impl<'a> Source<'a> {
             }
             Some(())
         };
-        let mut has_whole_schema = !trees.pages.logged.is_damaged;
+        let mut is_schema_readable = true;
         trees.walk(1, &mut |record| {
-            has_whole_schema &= add(record).is_some();
+            is_schema_readable &= add(record).is_some();
             Ok(())
         })?;
-        if !has_whole_schema {
+        if !is_schema_readable || trees.pages.logged.is_damaged {
             trees.visit_orphans(&trees.pages.free().unwrap_or_default(), &mut |record| {
                 add(record);
                 Ok(())
@@ -65,13 +66,17 @@ impl<'a> Source<'a> {
             trees,
             roots,
             definitions,
-            has_whole_schema,
+            is_schema_readable,
             has_new_ids: false,
         })
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.roots.contains_key(name)
+    }
+
+    pub(super) fn may_have(&self, name: &str) -> bool {
+        self.has(name) || !self.is_schema_readable
     }
 
     pub(super) fn has_damaged_log(&self) -> bool {
@@ -82,7 +87,7 @@ impl<'a> Source<'a> {
     pub(super) fn walk(&mut self, name: &str, visit: Visit<'_>) -> Result<(), Trouble> {
         match self.roots.get(name) {
             Some(root) => self.trees.walk(*root, visit),
-            None if self.has_whole_schema => Ok(()),
+            None if self.is_schema_readable && !self.has_damaged_log() => Ok(()),
             None => visit(None),
         }
     }

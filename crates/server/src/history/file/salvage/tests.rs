@@ -185,6 +185,7 @@ fn lost_doubts_cover_every_position_that_an_earlier_version_may_have_given() {
         (1_000_000, &["doubted"][..], 0), // The file was empty at its migration.
         (1_001_500, &["doubted"], 1_001_500),
         (1_001_500, &["doubted", "guard"], 2001),
+        (1_001_500, &["doubted", "guard", "kept", "entry"], 2001),
         (0, &["doubted"], 2001),
     ] {
         let file = Fixture::new();

@@ -139,8 +139,9 @@ impl Replacement {
         target.execute_batch("BEGIN")?;
         schema::create(&target)?;
         let damage = source.copy_to(&target)?;
-        let has_lost_doubts = damage.contains_key("doubted") && source.may_have("doubted");
-        if has_lost_doubts && schema::doubt_earlier_positions(&target)? {
+        if damage.contains_key("doubted")
+            && schema::doubt_earlier_positions(&target, source.may_have("doubted"))?
+        {
             tracing::warn!(
                 "--history-file: the record of wrong clocks was unreadable, so a key with from= or after= may get fewer old messages"
             );

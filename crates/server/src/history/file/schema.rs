@@ -174,13 +174,17 @@ pub(super) fn convert(connection: &Connection, now: u64) -> Result<(), Trouble> 
 }
 
 /// Replaces a lost row of `doubted` by all positions that an earlier version may have given. Returns whether there are any.
-pub(super) fn doubt_earlier_positions(connection: &Connection) -> Result<bool, Trouble> {
+/// A file with the row `upgraded` has had that table, even if a damaged log has hidden its creation.
+pub(super) fn doubt_earlier_positions(
+    connection: &Connection,
+    may_have_table: bool,
+) -> Result<bool, Trouble> {
     // A file that was empty at its migration has the value `SECOND`. The table `kept` may be lost too.
     let insert = "INSERT OR IGNORE INTO doubted SELECT 1, 0, ifnull(upgraded, (\
         SELECT ifnull(max(ts), 0) + 1 FROM (SELECT ts FROM entry UNION ALL SELECT ts FROM archived) WHERE ts < ?1)) \
         FROM (SELECT max(value) AS upgraded FROM guard WHERE name = 'upgraded' AND value > 0) \
-        WHERE upgraded IS NOT ?2";
-    Ok(connection.execute(insert, [LATEST, SECOND])? > 0)
+        WHERE upgraded IS NOT ?2 AND (?3 OR upgraded NOT NULL)";
+    Ok(connection.execute(insert, (LATEST, SECOND, may_have_table))? > 0)
 }
 
 const HIGHEST: &str = "SELECT ifnull(max(ts), 0) FROM (SELECT max(ts) AS ts FROM entry WHERE ts < ?1 \

@@ -200,6 +200,19 @@ fn lost_doubts_cover_every_position_that_an_earlier_version_may_have_given() {
 }
 
 #[test]
+fn only_a_migrated_file_has_had_doubts_that_its_schema_does_not_show() {
+    for (change, is_doubted) in [
+        ("UPDATE guard SET value = 1500", true),
+        ("DELETE FROM guard", false),
+    ] {
+        let file = Fixture::new();
+        file.execute(&format!("{change} WHERE name = 'upgraded'"));
+        let found = schema::doubt_earlier_positions(&connect(&file.path).unwrap(), false);
+        assert_eq!(found.unwrap(), is_doubted);
+    }
+}
+
+#[test]
 fn the_positions_of_a_file_with_dates_do_not_count_as_running_time() {
     let file = Fixture::new();
     file.execute("UPDATE archived SET date = 5, checksum = NULL WHERE seq = 1");
